@@ -10,13 +10,13 @@ import { hopsOf } from '../requests/replies.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
-import type { Choice, KeyFacts } from './choose-proposer.js';
+import type { Choice, KeyFacts, Standing } from './choose-proposer.js';
 import { chooseProposer } from './choose-proposer.js';
 import type { SerialCoordinator } from './coordinator.js';
 import type { KeyUse } from './key-use.js';
 import { guessGivenUp } from './old-format/guess-given-up.js';
 import type { SerialOperation } from './operation.js';
-import type { ProposerRule } from './proposer-rule.js';
+import type { BidRule, ProposerRule } from './proposer-rule.js';
 import type { Spreader } from './spreading/spreader.js';
 import type { StatePages } from './state-machine.js';
 
@@ -39,11 +39,31 @@ export interface ProposerDirectoryOptions {
 }
 
 /** Gathers what this node knows of a key for `chooseProposer`. */
-export class ProposerDirectory implements ProposerRule {
+export class ProposerDirectory implements ProposerRule, BidRule {
   readonly #options: ProposerDirectoryOptions;
+  readonly #standing: Standing;
 
   constructor(options: ProposerDirectoryOptions) {
+    const { self, health, spreader, turn } = options;
     this.#options = options;
+    // Few choices depend on these, so they are looked up only when the rule asks.
+    this.#standing = {
+      get hasJustWoken() {
+        return health.hasJustWoken;
+      },
+      get isSteady() {
+        return health.isSteady(self);
+      },
+      get isHeldDown() {
+        return !health.peers.of(self).damping.mayGetDatabases(turn.nowMs);
+      },
+      get hasLastingFault() {
+        return health.hasLastingFault(self);
+      },
+      get isLeaving() {
+        return spreader.isLeaving;
+      },
+    };
   }
 
   /** Hot path. */
@@ -88,9 +108,9 @@ export class ProposerDirectory implements ProposerRule {
     const { self, sets, pulls } = this.#options;
     const { hash } = operation;
     if (sets.ofHash(hash).members.length === 1 && sets.ofHash(hash).coordinates) return 0;
-    const holder = this.#holderOf(operation, this.#recordOf(operation));
-    const isTaking = holder === displaced && pulls.pageSourceOf(hash) === 0;
-    const next = this.#next(this.#factsOf(hash, isTaking ? self : holder, 0));
+    const facts = this.#factsOf(hash, this.#holderOf(operation, this.#recordOf(operation)), 0);
+    if (pulls.pageSourceOf(hash) === 0) facts.displaced = displaced;
+    const next = this.#next(facts);
     return next === self ? 0 : next;
   }
 
@@ -106,19 +126,46 @@ export class ProposerDirectory implements ProposerRule {
     return this.#next(this.#factsOf(hash, this.#options.ballots.rivalSince(hash, lsn) || promisedNode, 0));
   }
 
+  mayRebid(hash: number): boolean {
+    const facts = this.#factsOf(hash, 0, 0);
+    facts.occasion = 'rebid';
+    return chooseProposer(facts).proposer !== 0;
+  }
+
+  chooseClaim(hash: number, promisedNode: number, lsn: number): Choice {
+    const { sets, store, ballots, health } = this.#options;
+    const facts = this.#factsOf(hash, ballots.rivalSince(hash, lsn) || promisedNode, 0);
+    facts.occasion = 'claim';
+    facts.hasFullDisk = store.isDiskFull || health.fullDisksAmong(sets.ofHash(hash).members) !== 0;
+    return chooseProposer(facts);
+  }
+
   /** While no replica seems fit, as when all disks hang, a key stays where it is. */
-  #next(facts: KeyFacts, { proposer }: Choice = chooseProposer(facts)): number {
-    const { self, holder, hops, replicas, paths } = facts;
+  #next(facts: KeyFacts, { proposer, holder }: Choice = chooseProposer(facts)): number {
+    const { self, hops, replicas, paths } = facts;
     if (proposer !== 0) return paths.firstHops[proposer] as number;
     return hops === 0 && replicas.includes(holder) && this.#options.health.reaches(self, holder) ? holder : self;
   }
 
   #factsOf(hash: number, holder: number, hops: number): KeyFacts {
     const { self, sets, reach, spreader } = this.#options;
-    const replicas = sets.preferenceListOfHash(hash);
-    const paths = reach.pathsTo(sets.ofHash(hash));
-    const transferTarget = spreader.handOvers.heirOf(hash);
-    return { self, replicas, paths, hops, holder, transferTarget, mayMove: false, zoneWriter: 0, isWantedHere: false };
+    return {
+      occasion: 'operation',
+      self,
+      standing: this.#standing,
+      replicas: sets.preferenceListOfHash(hash),
+      paths: reach.pathsTo(sets.ofHash(hash)),
+      hops,
+      holder,
+      displaced: 0,
+      heir: spreader.handOvers.heirOf(hash),
+      isGivenUp: false,
+      mayMove: false,
+      zoneWriter: 0,
+      isWantedHere: false,
+      spread: undefined,
+      hasFullDisk: false,
+    };
   }
 
   /** Undefined unless the key is serial here. Valid until the next lookup. Hot path. */
@@ -153,27 +200,22 @@ export class ProposerDirectory implements ProposerRule {
 
   /** Adds what the arrival of an operation says about where its key is wanted (docs/design/proposers.md#moves). Hot path. */
   #addWishes(facts: KeyFacts, operation: SerialOperation, record: FoundRecord | undefined): void {
-    const { self, sets, zones, links, health, ballots, pulls, keyUse, spreader, turn } = this.#options;
+    const { self, sets, zones, links, ballots, pulls, keyUse, spreader, turn } = this.#options;
     const { hash, target, isFromClient, isWrite } = operation;
     const { holder, replicas } = facts;
     const sender = zones.memberOf(target?.identity);
     if (holder === self && keyUse.soleWriterOf(hash, turn.nowMs) === sender) facts.zoneWriter = sender;
     if (holder === self || record === undefined || pulls.pageSourceOf(hash) !== 0) return;
-    if (sender === holder) {
-      const isGivenUp = capabilitiesOf(sets.format).namedTransfers
+    if (sender === holder)
+      facts.isGivenUp = capabilitiesOf(sets.format).namedTransfers
         ? (target?.givenUpCounter ?? -1) >= record.head.promisedCounter
         : guessGivenUp(facts, ballots.isContended(hash, turn.nowMs));
-      if (isGivenUp && !health.hasJustWoken) facts.transferTarget ||= self;
-    }
-    if (!health.isSteady(self)) return;
     // A Prepare takes no longer than forwarding over a long link, and the next write needs neither.
     if (links[holder]?.isLong === true) facts.zoneWriter = keyUse.isIdle(record.lsn) ? self : 0;
     // MemDB's clients and the nodes without a copy send to the first replica.
-    else if (
-      replicas[0] === self &&
-      (isWrite || !record.head.hasRoot) &&
-      spreader.isIndifferentTo(operation.key, holder)
-    )
+    else if (replicas[0] === self && (isWrite || !record.head.hasRoot)) {
       facts.isWantedHere = isFromClient || (sender !== 0 && !sets.ofHash(hash).members.includes(sender));
+      facts.spread = spreader.spreadAfterTaking(operation.key, holder);
+    }
   }
 }

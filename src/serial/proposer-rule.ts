@@ -1,3 +1,4 @@
+import type { Choice } from './choose-proposer.js';
 import type { SerialOperation } from './operation.js';
 
 /** Says where a key's operations go. Each answer is a member's number, which may be that of this node. */
@@ -15,4 +16,12 @@ export interface ProposerRule {
   mayBid(operation: SerialOperation): boolean;
   /** Who runs the rounds that no client asks for, given the promise in the key's record at `lsn`. */
   caretakerOf(hash: number, promisedNode: number, lsn: number): number;
+}
+
+/** Decides the bids that no client waits for. */
+export interface BidRule {
+  /** Whether this node makes the bid for which a peer has asked. */
+  mayRebid(hash: number): boolean;
+  /** The choice for a busy database that this node serves, though its record at `lsn` has another's promise. */
+  chooseClaim(hash: number, promisedNode: number, lsn: number): Choice;
 }

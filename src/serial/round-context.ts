@@ -12,7 +12,7 @@ import type { Traces } from '../requests/traces.js';
 import type { OnAnswer, SerialAcceptor } from './acceptor.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
-import type { ProposerRule } from './proposer-rule.js';
+import type { BidRule, ProposerRule } from './proposer-rule.js';
 import type { StatePages } from './state-machine.js';
 
 export interface RoundOptions extends ProposerOptions, RestartCounts {
@@ -74,6 +74,7 @@ export interface SerialContext<Driver> {
 /** What drivers need of the router. */
 export interface Forwarding {
   readonly rule: ProposerRule;
+  readonly directory: BidRule;
   /** Sends a copy of `template` to that member. */
   ask(template: SerialOperation, member: number): void;
   submit(operation: SerialOperation, member: number): void;

@@ -35,7 +35,8 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
    */
   readonly #connectionNumbers: WeakMap<object, number> = new WeakMap();
   #lastNumber = 0;
-  readonly #directory: ProposerDirectory;
+  /** Rebids and claims ask it directly, since no older rule has them. */
+  readonly directory: ProposerDirectory;
   readonly #unrelayed: ProposerRule;
 
   constructor(options: SerialRouterOptions) {
@@ -43,13 +44,13 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     this.#answered = new AnsweredIds(options.lamport.current);
     options.forwarder.sender = this;
     options.coordinator.router = this;
-    this.#directory = new ProposerDirectory({ ...options, keyUse: this.#keyUse });
+    this.directory = new ProposerDirectory({ ...options, keyUse: this.#keyUse });
     this.#unrelayed = new UnrelayedRule({ ...options, keyUse: this.#keyUse });
   }
 
   /** Says who proposes. A caller asks it first, and passes the answer to `submit`. Hot path. */
   get rule(): ProposerRule {
-    return capabilitiesOf(this.#options.sets.format).relays ? this.#directory : this.#unrelayed;
+    return capabilitiesOf(this.#options.sets.format).relays ? this.directory : this.#unrelayed;
   }
 
   sweep(): void {
@@ -60,7 +61,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   submit(operation: SerialOperation, member: number): void {
     const { self, sets, coordinator } = this.#options;
     operation.givesKeyUp =
-      member !== self && capabilitiesOf(sets.format).namedTransfers && this.#directory.holds(operation);
+      member !== self && capabilitiesOf(sets.format).namedTransfers && this.directory.holds(operation);
     if (this.#options.zones.areSeveral && operation.isWrite) this.#noteWriter(operation);
     if (member === self) coordinator.add(operation);
     else if (operation.target === undefined) coordinator.pool.release(operation);

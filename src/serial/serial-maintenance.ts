@@ -1,6 +1,5 @@
 import { capabilitiesOf, encodeSerialRead, Namespace, Opcode } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { nameHash, RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
@@ -34,7 +33,6 @@ export interface SerialMaintenanceOptions {
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
   readonly ballots: Ballots;
-  readonly health: Health;
   readonly hashSeed: number;
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -91,10 +89,9 @@ export class SerialMaintenance {
 
   /** A replica lags on a key, or hands it over. Its frame has raised this node's clock above its promise. */
   onRebid({ namespace, key }: { readonly namespace: number; readonly key: Uint8Array }): void {
-    const { hashSeed, sets, health } = this.#options;
-    if (health.hasJustWoken) return;
+    const { hashSeed, sets, router } = this.#options;
     const hash = nameHash(namespace, key, hashSeed);
-    if (sets.ofHash(hash).coordinates) this.#settle(namespace, key, hash);
+    if (sets.ofHash(hash).coordinates && router.directory.mayRebid(hash)) this.#settle(namespace, key, hash);
   }
 
   #settle(namespace: number, key: Uint8Array, hash: number): void {

@@ -60,15 +60,17 @@ export class HandOvers {
     turn.wake();
   }
 
-  /** Bids for a database whose holder has failed, unless this node has its ballot already. */
+  /** Bids for a database that this node serves without its ballot, if `chooseProposer` says so. */
   claim({ key, hash }: RootKey): void {
     const { self, store, turn, coordinator } = this.#options;
     const holder = store.lookup(hash, viewOf(key), 0, key.length) ? store.found.head.promisedNode : self;
+    if (holder === self) return;
+    const choice = coordinator.router.directory.chooseClaim(hash, holder, store.found.lsn);
     const template = this.#templateFor(key, hash);
-    if (holder === self || coordinator.roundDriverOf(template)?.hasOwnOperation === true) return;
+    if (choice.proposer !== self || coordinator.roundDriverOf(template)?.hasOwnOperation === true) return;
     const bid = coordinator.pool.copyOf(template);
     bid.deadlineMs = turn.nowMs + STEP_MS_MAX;
-    bid.choice = { proposer: self, reason: 'unfit', holder };
+    bid.choice = choice;
     coordinator.add(bid);
   }
 

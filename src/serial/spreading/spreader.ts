@@ -6,6 +6,7 @@ import type { Span } from '../../model/span.js';
 import type { OutgoingStream } from '../../replicas/outgoing-stream.js';
 import type { Reach } from '../../replicas/reach.js';
 import type { LongKeys } from '../../requests/long-keys.js';
+import type { KeyFacts } from '../choose-proposer.js';
 import type { StatePages } from '../state-machine.js';
 import { HandOvers, type HandOversOptions } from './hand-overs.js';
 import { type Placed, planHandOvers } from './plan-hand-overs.js';
@@ -57,12 +58,15 @@ export class Spreader {
     return this.#proposers.size === 0 ? 0 : (this.#proposers.get(hash) ?? 0);
   }
 
-  /** Whether this node can take a key from its holder without upsetting the spread or its own hold-down. Hot path. */
-  isIndifferentTo({ view, start, length }: Span, holder: number): boolean {
-    const { self, coordinator, health, turn } = this.#options;
-    if (coordinator.databaseUse.busySince(databaseAt(view, start, length)) === 0) return true;
-    const staysEven = this.#countOf(holder) === 1 && this.#countOf(self) === 0;
-    return staysEven && health.peers.of(self).damping.mayGetDatabases(turn.nowMs);
+  get isLeaving(): boolean {
+    return this.#isLeaving;
+  }
+
+  /** What becomes of the spread if this node takes a key from its holder. Hot path. */
+  spreadAfterTaking({ view, start, length }: Span, holder: number): KeyFacts['spread'] {
+    const { self, coordinator } = this.#options;
+    if (coordinator.databaseUse.busySince(databaseAt(view, start, length)) === 0) return undefined;
+    return this.#countOf(holder) === 1 && this.#countOf(self) === 0 ? 'kept' : 'upset';
   }
 
   #countOf(member: number): number {
@@ -88,20 +92,11 @@ export class Spreader {
     const own = isCaughtUp() ? this.#held((database) => coordinator.databaseUse.busySince(database) !== 0) : [];
     const databases = own.map(({ database }) => database);
     health.setDatabases(databases, isCaughtUp() && health.isSteady(self) && !store.isDiskFull && !this.#isLeaving);
-    for (const root of own) if (this.#shouldHold(root)) this.handOvers.claim(root);
+    for (const root of own)
+      if (coordinator.databaseUse.commandsPerSecond(root.database) !== 0) this.handOvers.claim(root);
     const isSettled = this.#observe(lists.set(self, databases), nowMs);
     this.#unsettledTicks = isSettled ? 0 : (this.#unsettledTicks + 1) % UNSETTLED_TICKS_MAX;
     if (this.#unsettledTicks === 0 && own.length > 1 && this.handOvers.size === 0) this.#spread(nowMs);
-  }
-
-  /** Whether this node serves a database, and knows of no bad link or disk that would make a bid harm its reads. */
-  #shouldHold({ database, hash }: RootKey): boolean {
-    const { self, sets, health, store, coordinator } = this.#options;
-    if (this.#isLeaving || coordinator.databaseUse.commandsPerSecond(database) === 0) return false;
-    if (store.isDiskFull || health.fullDisksAmong(sets.ofHash(hash).members) !== 0) return false;
-    // The holder may be alive behind this node's bad link, and would bid back. A frozen holder briefly looks like that too.
-    if (health.hasLastingFault(self)) return false;
-    return this.#replicasThatMayPropose(hash).includes(self);
   }
 
   #held(isWanted: (database: number) => boolean): RootKey[] {
