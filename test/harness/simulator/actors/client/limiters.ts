@@ -58,6 +58,8 @@ export class Limiters extends Incidents {
     const { random } = this;
     if (random.chance(0.004)) random.pick(this.#programs).disturb();
     const limiter = this.#limiterOf(random.below(SLOTS));
+    // The first adds of a limiter are the likeliest to be admitted.
+    if (limiter.ledger.calls.length < 4 && random.chance(0.5)) random.pick(this.#programs).loseReplies();
     await Promise.all([
       ...Array.from({ length: random.pick([1, 1, 1, 4]) }, () => this.#tryAdd(limiter)),
       random.chance(0.3) && this.#fill(),

@@ -7,6 +7,7 @@ import { BARE_CLUSTER, type Tenancy } from '../tenancy.js';
 import { withUntaggedTickets } from './untagged-tickets.js';
 
 const LENGTHS_MS = [30, 200, 700, 2000];
+const LOSS_MS = 60;
 
 /** A process with a client of the library, on a machine that has faults of its own. */
 export class Program {
@@ -85,6 +86,14 @@ export class Program {
       world.cut(node, this.name, { oneWay });
       world.at(world.nowMs + ms, () => world.heal(node, this.name));
     }
+  }
+
+  /** Loses the replies of the next moment with their connections, so that its client repeats calls that have taken effect. */
+  loseReplies(): void {
+    const { world, cluster } = this.#context;
+    this.note('', 'loses its replies');
+    for (const node of cluster.names) world.at(world.nowMs + LOSS_MS, () => world.reset(node, this.name));
+    this.cutOff(LOSS_MS, true);
   }
 
   kill(): void {
