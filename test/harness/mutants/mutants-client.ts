@@ -37,6 +37,22 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     replace: 'if (false)',
   },
   {
+    name: 'shared-read-is-not-recalled',
+    why: 'A read stays at another replica, where a later write of its key overtakes it.',
+    workload: 'shared-reads',
+    file: `${CLIENT}/dispatch/operations.js`,
+    find: 'let read = this.sharedReads.earliestOf(hash)',
+    replace: 'let read',
+  },
+  {
+    name: 'shared-read-overtakes',
+    why: 'A read goes to another replica while a serial write of its key is under way.',
+    workload: 'shared-reads',
+    file: `${CLIENT}/dispatch/shared-reads.js`,
+    find: 'this.#usual[bucket] !== 0',
+    replace: 'false',
+  },
+  {
     name: 'client-token-stands-still',
     why: 'The session token does not advance with the stamps that the client sees.',
     workload: 'client',

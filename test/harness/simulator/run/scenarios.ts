@@ -31,6 +31,7 @@ import { simulateRights } from './simulate-rights.js';
 import { simulateRoundlessReads } from './simulate-roundless-reads.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
+import { simulateSharedReads } from './simulate-shared-reads.js';
 import { simulateSlowHolders } from './simulate-slow-holders.js';
 import { simulateSmallestSettings } from './simulate-smallest-settings.js';
 import { simulateSpreading } from './simulate-spreading.js';
@@ -63,6 +64,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['resets', simulateResets],
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
+  ['shared-reads', simulateSharedReads],
   ['memory', simulateMemory],
   ['inspection', simulateInspection],
   ['turns', simulateTurns],

@@ -16,6 +16,7 @@ for (const workload of [
   'batons',
   'contest',
   'pipelines',
+  'shared-reads',
   'smallest-settings',
   'transactions-inside',
   'locks-outside',
