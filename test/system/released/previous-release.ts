@@ -18,7 +18,7 @@ export function buildCommit(t: ExecutionContext, commit: string): string | undef
   const checkout = temporaryDirectory(t);
   run(t, checkout, 'git', 'clone', '--quiet', '--no-checkout', repository, '.');
   run(t, checkout, 'git', 'checkout', '--quiet', commit);
-  run(t, checkout, 'npm', 'ci', '--no-audit', '--no-fund', '--include=dev');
-  run(t, checkout, 'npm', 'run', 'build');
+  // This builds it too.
+  run(t, checkout, 'npm', 'ci', '--prefer-offline', '--no-audit', '--no-fund', '--include=dev');
   return checkout;
 }

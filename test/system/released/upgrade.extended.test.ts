@@ -1,16 +1,22 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, MemDbError } from '@memdb/client';
 import { formatOf } from '@memdb/protocol';
 import test from 'ava';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
-import { runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
+import { repository, runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
+import { deadlineMs, within } from '../fault/events.js';
 import { Ledger } from '../fault/ledger.js';
 import { Load } from '../fault/load.js';
 import { stopAndVerify } from '../fault/loaded.js';
 import { RealCluster } from '../fault/real-cluster.js';
 import { buildCommit, previousCommit } from './previous-release.js';
+import { Tickets } from './tickets.js';
 
 const EVERY_KIND = ['plain', 'serial', 7n, 'field', 'atomic'];
+
+const versionOf = (checkout: string): string =>
+  JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).version;
 
 async function writeEveryKind(db: Client): Promise<void> {
   await db.set('plain', 'plain', { ttlMs: 3_600_000 });
@@ -56,17 +62,41 @@ test("the previous release's cluster is upgraded under the load of its client, a
   const ledger = new Ledger();
   const load = new Load(t, client, ledger);
   const admin = await cluster.connect({ role: 'admin', timeoutMs: 20_000 });
-  for (const node of cluster.nodes) {
+  const tickets = new Tickets(client);
+  t.teardown(() => tickets.stop());
+  const serves = async (): Promise<void> => {
+    const goal = tickets.drawn + 20;
     await load.more('acknowledged', 500);
+    await within(
+      deadlineMs,
+      () => tickets.drawn >= goal || tickets.problem !== undefined,
+      () => 'more tickets',
+    );
+    t.is(tickets.problem, undefined);
+    t.deepEqual(await readEveryKind(client), EVERY_KIND);
+  };
+  const format = async (): Promise<number> => formatOf(await admin.admin.topology());
+  const releases = () => Promise.all([1, 2, 3].map(async (node) => (await admin.admin.status(node)).release));
+  t.deepEqual(await releases(), Array(3).fill(versionOf(checkout)));
+  const oldFormat = await format();
+  for (const node of cluster.nodes) {
+    await serves();
+    t.is(await format(), oldFormat, 'the format stays while an old node runs');
     node.program.signal('SIGTERM');
-    await node.program.ended;
+    t.is((await node.program.ended).code, 0);
+    await serves();
     node.checkout = undefined;
     await node.start();
   }
-  while (formatOf(await admin.admin.topology()) !== FORMAT_HIGHEST) await load.more('acknowledged', 100);
+  while ((await format()) !== FORMAT_HIGHEST) await load.more('acknowledged', 100);
+  await serves();
+  t.deepEqual(await releases(), Array(3).fill(versionOf(repository)));
   await memdb(cluster, ['rebalance', '--yes']);
+  await serves();
   await stopAndVerify(t, { client, ledger, load });
-  t.deepEqual(await readEveryKind(client), EVERY_KIND);
+  await tickets.stop();
+  t.is(tickets.problem, undefined);
+  t.deepEqual(await readEveryKind(await cluster.connect({ timeoutMs: 20_000 })), EVERY_KIND);
 
   const fresh = await RealCluster.start(t, { nodes: 1 });
   await memdb(fresh, ['restore', '--from', 'backup']);
