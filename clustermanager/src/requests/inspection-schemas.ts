@@ -105,7 +105,8 @@ export const disconnectedSchema = z.object({ node: z.number().int(), address: z.
 
 export const usageQuery = strictObjectSchema({
   ...storeOptions,
-  database: databaseOption.describe('without it and an application, all databases'),
+  store: storeOptions.store.describe('without it and a database, both stores'),
+  database: databaseOption.describe('all databases when absent'),
   ...prefixOptions,
 });
 

@@ -94,6 +94,8 @@ async function namesApplications({ t, stage, redis }: Scene): Promise<void> {
   const { api } = stage;
   const inRedis = { application: 'shop', store: 'redis', storeDatabase: 1 };
   t.like((await api.call('GET', '/usage?application=shop&database=1')).body.largest[0], inRedis);
+  const { prefixes } = (await api.call('GET', '/usage?application=shop&prefix=many')).body;
+  t.deepEqual(prefixes.map(({ store, keys }: Document) => `${store} ${keys}`).sort(), ['main 130', 'redis 130']);
   await api.call('POST', '/applications/shop/rotate');
   const rotated = await stage.connect('shop');
   await Promise.all([redis.strlen('one'), rotated.redis.llen('other')]);

@@ -1,10 +1,14 @@
+import type { z } from '@hono/zod-openapi';
 import {
   type ClusterUsage,
   clusterActivity,
   clusterConnections,
   clusterSlowRequests,
   clusterUsage,
+  inParallel,
+  joinUsage,
   type ShownKey,
+  type UsageOptions,
 } from '@memdb/client/tools';
 import { Owners } from '../../cluster/owners.js';
 import type { ManagerContext } from '../../context.js';
@@ -82,14 +86,15 @@ export function registerInspection(api: Api, context: ManagerContext): void {
   const runningUsage = new Map<string, Promise<ClusterUsage>>();
   api.openapi(usageRoute, async (request) => {
     const query = request.req.valid('query');
-    const { database, name: prefix } = prefixOf(context, query);
-    const asked = { database: (query.database ?? query.application) === undefined ? undefined : database, prefix };
-    const id = `${asked.database} ${prefix.join()}`;
+    const parts = partsOfUsage(context, query);
+    const id = JSON.stringify(parts);
     let usage = runningUsage.get(id);
     if (usage === undefined) {
       if (runningUsage.size >= USAGE_REPORTS_MAX)
         throw new ApiError(503, 'overloaded', `${USAGE_REPORTS_MAX} reports of usage are running; ask again soon.`);
-      usage = clusterUsage(link.open, asked).finally(() => runningUsage.delete(id));
+      usage = inParallel(parts, 1, (part) => clusterUsage(link.open, part))
+        .then((all) => all.reduce(joinUsage))
+        .finally(() => runningUsage.delete(id));
       runningUsage.set(id, usage);
     }
     const report = await usage;
@@ -138,6 +143,20 @@ export function registerInspection(api: Api, context: ManagerContext): void {
       return { name: 'disconnect', node, fields: { client: address }, act };
     })) as never;
   });
+}
+
+/** An application's name alone means both of its stores. */
+function partsOfUsage(context: ManagerContext, query: z.infer<typeof usageQuery>): UsageOptions[] {
+  const partOf = (database: string | undefined): UsageOptions => {
+    const place = prefixOf(context, { ...query, database });
+    return { database: place.database, prefix: place.name };
+  };
+  if (query.database !== undefined || query.store === 'main') return [partOf(query.database)];
+  if (query.application === undefined) return [{ prefix: prefixOf(context, query).name }];
+  const ofRedis = Array.from({ length: requireApplication(context, query.application).count }, (_, at) =>
+    partOf(`${at}`),
+  );
+  return query.store === 'redis' ? ofRedis : [partOf(undefined), ...ofRedis];
 }
 
 /** Names the application whose access key or data each row uses, and keeps only those of `wanted` if that is given. */
