@@ -1,3 +1,4 @@
+import { APPLICATION_NAME } from '@memdb/protocol';
 import type { LogFields, ManagerTelemetry } from '../options.js';
 import type { EventLog } from './event-log.js';
 
@@ -33,7 +34,9 @@ export class AuditLog {
       this.#events.add('login', isIn ? 'info' : 'warning', message);
       return;
     }
-    const target = node === undefined ? '' : ` node ${node}`;
+    const { application } = fields;
+    const owner = typeof application === 'string' && APPLICATION_NAME.test(application) ? ` (${application})` : '';
+    const target = node === undefined ? owner : ` node ${node}`;
     const severity = outcome === 'done' ? 'warning' : 'info';
     const ending = outcome === 'done' ? '' : `: ${outcome}`;
     this.#events.add('action', severity, `${actor.name} asked for ${action}${target}${ending}.`, node);
