@@ -17,7 +17,7 @@ interface Scene extends Programs {
 
 test('the REST API and the page of an application show all that it has, by its own names', async (t) => {
   const stage = await DashboardStage.start(t);
-  const neighbour = await stage.createApplication('shop2', '1MiB');
+  const neighbour = await stage.createApplication('shop2', '2MiB');
   await Promise.all([
     neighbour.db.lock('foreign'),
     neighbour.db.counter('foreign').add(1n),
@@ -97,6 +97,7 @@ async function namesApplications({ t, stage, redis }: Scene): Promise<void> {
   const { prefixes } = (await api.call('GET', '/usage?application=shop&prefix=many')).body;
   t.deepEqual(prefixes.map(({ store, keys }: Document) => `${store} ${keys}`).sort(), ['main 130', 'redis 130']);
   await api.call('POST', '/applications/shop/rotate');
+  t.regex(JSON.stringify((await api.call('GET', '/events')).body), /asked for application-rotate \(shop\)/);
   const rotated = await stage.connect('shop');
   await Promise.all([redis.strlen('one'), rotated.redis.llen('other')]);
   const { clients } = (await api.call('GET', '/activity?application=shop')).body;
@@ -242,12 +243,8 @@ async function showsOtherTabs(scene: Scene, page: Page): Promise<void> {
 
 /** A full application has no room for an index, and one that is said to be large gets it only on request. */
 async function listsUnsorted({ t, stage: { api }, db }: Scene, page: Page): Promise<void> {
-  await t.throwsAsync(
-    async () => {
-      for (let at = 0; at < 100; at++) await db.set(`big:${at}`, 'x'.repeat(2 ** 17), { consistency: 'all' });
-    },
-    { code: 'memory-full' },
-  );
+  for (let at = 0; at < 10; at++) await db.set(`big:${at}`, 'x'.repeat(2 ** 17), { consistency: 'all' });
+  t.is((await api.call('PATCH', '/applications/shop2', { memory: '1MiB' })).status, 200);
   const { applications } = await api.until('/applications', (list) =>
     list.applications.some(({ limitState }: Document) => limitState === 'reached'),
   );
