@@ -32,7 +32,6 @@ async function stock({ db, redis }: Programs, other: Programs): Promise<void> {
   await db.set('banner', 'Free shipping today', { ttlMs: 6 * 3_600_000 });
   await db.hash('cart:7').set('tea-042', '2');
   await db.sortedSet('bestsellers').add('tea-042', 310);
-  await db.setMany(Array.from({ length: 5000 }, (_, at) => [`product:${at}`, 'x'.repeat(2000)] as const));
   await db.counter('orders').add(18_204n);
   await db.counter('logins:ada', { ttlMs: 900_000 }).add(3n);
   await redis.client('SETNAME', 'mail-worker');
@@ -52,8 +51,9 @@ async function stock({ db, redis }: Programs, other: Programs): Promise<void> {
 
 async function serve({ db, redis }: Programs, signal: AbortSignal): Promise<void> {
   for (let at = 0; !signal.aborted; at++) {
-    const reads = Array.from({ length: 8 }, (_, index) => db.get(`product:${(at * index) % 5000}`));
+    const reads = Array.from({ length: 8 }, (_, index) => db.get(`product:${(at * index) % 500}`));
     const writes = [
+      db.set(`product:${at % 500}`, 'x'.repeat(16_000)),
       db.set(`user:${at % 500}`, 'x'.repeat(200)),
       redis.set(`session:${at % 200}`, 'x'.repeat(200), 'EX', 1800),
     ];
