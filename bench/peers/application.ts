@@ -8,9 +8,11 @@ export interface Application {
 }
 
 /** Makes an application with a limit that no benchmark reaches. */
-export async function createApplication({ adminUrl }: MemdbPeer, checkout?: string): Promise<Application> {
+export async function createApplication({ adminUrl, keysFile }: MemdbPeer, checkout?: string): Promise<Application> {
   const [command] = commandFor(undefined, checkout);
   const words = ['app', 'create', 'bench', '--memory', '256MiB', '--json'];
-  const { stdout } = await promisify(execFile)(command, words, { env: { ...process.env, MEMDB_URL: adminUrl } });
+  const { stdout } = await promisify(execFile)(command, words, {
+    env: { ...process.env, MEMDB_URL: adminUrl, MEMDB_AUTH_KEYS_FILE: keysFile },
+  });
   return JSON.parse(stdout);
 }

@@ -54,6 +54,7 @@ export interface MemdbPeer extends Peer, Pick<MemdbOptions, 'ca'> {
   /** The connection URL for the client library. */
   readonly url: string;
   readonly adminUrl: string;
+  readonly keysFile: string;
   /** Starts the process of a node that was stopped, on its directory; does not wait. */
   launch(node: number): Child;
 }
@@ -64,7 +65,12 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   const client = newKey();
   const [node, admin] = [newKey(), newKey()];
   const keysFile = join(directory, 'keys.toml');
-  const tables = [keyTable('client', client), keyTable('node', node), keyTable('admin', admin)];
+  const tables = [
+    keyTable('client', client),
+    keyTable('node', node),
+    keyTable('admin', admin),
+    keyTable('apps', newKey()),
+  ];
   writeFileSync(keysFile, tables.join(''), { mode: 0o600 });
   const ports: number[] = [];
   const httpPorts: number[] = [];
@@ -120,6 +126,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     credentials: client,
     url: urlOf(client),
     adminUrl: urlOf(admin),
+    keysFile,
     launch,
     stop: async () => {
       await Promise.all(running.map((child) => children.stop(child)));
