@@ -73,7 +73,8 @@ export class SerialCall<Result> {
   #isRepeated = false;
   /** The error to report unless an attempt still in flight succeeds. Once it is set, no more attempts are sent. */
   #failure: MemDbError | undefined = undefined;
-  #isPausing = false;
+  /** Set during the pause before a retry, which an abort ends too. */
+  #endPause: (() => void) | undefined = undefined;
   #isEnded = false;
 
   constructor(context: SerialContext, options: SerialCallOptions<Result>) {
@@ -99,7 +100,7 @@ export class SerialCall<Result> {
     return this.#endMs - this.#context.ports.clock.monotonicMs();
   }
 
-  readonly #sendAttempt = (): void => {
+  #sendAttempt(): void {
     const { dispatcher } = this.#context;
     const { ask, read, timeoutMs, signal } = this.#options;
     this.#stopTimer();
@@ -136,15 +137,18 @@ export class SerialCall<Result> {
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
     operation.lane = this.#options.lane;
-    operation.resolve = (result: Result): void => {
+    // V8 puts a function that is assigned straight to a property into its old generation, where it would keep the whole call.
+    const resolve = (result: Result): void => {
       attempt.operation = undefined;
       if (this.#attempts === 1) this.#onResult(result, false);
       else this.#afterAttempt(attempt, () => this.#onResult(result, isFirst && this.#isRepeated));
     };
-    operation.reject = (error): void => {
+    const reject = (error: MemDbError): void => {
       attempt.operation = undefined;
       this.#afterAttempt(attempt, () => this.#onError(error, isFirst && this.#isRepeated));
     };
+    operation.resolve = resolve;
+    operation.reject = reject;
     if (this.#attempts === 1) {
       this.#openAttempts = [attempt];
       this.#isHedgeOwed = true;
@@ -154,7 +158,7 @@ export class SerialCall<Result> {
     }
     this.#context.statistics.operations++;
     dispatcher.startWithDeadline(operation, this.#endMs);
-  };
+  }
 
   /** The dispatcher is in the middle of an update when it ends an operation, so whatever may send or abort another waits for a microtask. */
   #afterAttempt(attempt: Attempt, goOn: () => void): void {
@@ -169,14 +173,14 @@ export class SerialCall<Result> {
     this.#isHedgeOwed = false;
     if (leftMs <= HEDGE_MS_MIN) return;
     const waitMs = Math.max(HEDGE_MS_MIN, leftMs * HEDGE_FRACTION) - (leftMs - this.#remainingMs);
-    this.#nextAttemptTimer.start(Math.max(1, Math.ceil(waitMs)), this.#sendHedgeIfDue);
+    this.#nextAttemptTimer.start(Math.max(1, Math.ceil(waitMs)), () => this.#sendHedgeIfDue());
   }
 
   /**
    * Sends a duplicate request to another replica, but only if all attempts await an answer. An attempt that waits in
    * the client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
    */
-  readonly #sendHedgeIfDue = (): void => {
+  #sendHedgeIfDue(): void {
     let isDue =
       this.#remainingMs >= 1 && this.#openAttempts.length < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
     for (const attempt of this.#openAttempts) {
@@ -190,7 +194,7 @@ export class SerialCall<Result> {
     }
     this.#isRepeated = true;
     this.#sendAttempt();
-  };
+  }
 
   #onResult(result: Result, isOvertaken: boolean): void {
     if (isOvertaken && isConditionFailure(result)) {
@@ -241,9 +245,9 @@ export class SerialCall<Result> {
       this.#failIfNoAttemptInFlight();
     } else if (pauseMs === 0 || this.#options.signal?.aborted === true) this.#sendAttempt();
     else {
-      this.#isPausing = true;
-      this.#options.signal?.addEventListener('abort', this.#sendAttempt);
-      this.#nextAttemptTimer.start(pauseMs, this.#sendAttempt);
+      this.#endPause = (): void => this.#sendAttempt();
+      this.#options.signal?.addEventListener('abort', this.#endPause);
+      this.#nextAttemptTimer.start(pauseMs, this.#endPause);
     }
   }
 
@@ -259,8 +263,8 @@ export class SerialCall<Result> {
   #stopTimer(): void {
     this.#nextAttemptTimer.stop();
     this.#isHedgeOwed = false;
-    if (this.#isPausing) this.#options.signal?.removeEventListener('abort', this.#sendAttempt);
-    this.#isPausing = false;
+    if (this.#endPause !== undefined) this.#options.signal?.removeEventListener('abort', this.#endPause);
+    this.#endPause = undefined;
   }
 
   /** `isAnswered`: the only attempt has succeeded. */
