@@ -61,6 +61,8 @@ export class CommandRights {
   }
 
   missingKeys(access: Access, names: Arguments, database: number = this.#database): string | undefined {
+    // An application's scripts come here for each command, and no name makes a difference to them.
+    if (this.#onlyKey === undefined && database !== 0 && this.granted.allowsAll(access, database)) return undefined;
     let missing: string | undefined;
     for (const name of names) missing ??= this.#missingKey(access, name, database);
     return missing;
