@@ -45,6 +45,8 @@ export interface KeyFacts {
   zoneWriter: number;
   /** Whether this node is the first replica, and would otherwise forward the key's operations for ever. */
   isWantedHere: boolean;
+  /** Whether a key without a holder should begin at the first replica, which is near and steady. */
+  isGathered: boolean;
   /** What a move to this node would do to the spread; undefined unless the key is a busy database. */
   spread: 'kept' | 'upset' | undefined;
   /** Whether the disk of a replica is full. Only a claim asks. */
@@ -96,7 +98,9 @@ function chooseForOperation(facts: Readonly<KeyFacts>, heir: number): Choice {
     if (attracts && (spread === undefined || (spread === 'kept' && !standing.isHeldDown)))
       return { proposer: self, reason: 'first-replica', holder };
   }
-  return { proposer: holder || self, reason: undefined, holder };
+  const first = replicas[0];
+  const opener = facts.isGathered && firstHops[first] === first && !quicker[first] ? first : self;
+  return { proposer: holder || opener, reason: undefined, holder };
 }
 
 function nobody(holder: number): Choice {

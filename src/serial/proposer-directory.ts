@@ -2,6 +2,7 @@ import { capabilitiesOf, Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { Turn } from '../ports/turn.js';
 import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
@@ -13,6 +14,7 @@ import type { Ballots } from './ballots.js';
 import type { Choice, KeyFacts, Standing } from './choose-proposer.js';
 import { chooseProposer } from './choose-proposer.js';
 import type { SerialCoordinator } from './coordinator.js';
+import { KeySharing } from './key-sharing.js';
 import type { KeyUse } from './key-use.js';
 import { guessGivenUp } from './old-format/guess-given-up.js';
 import type { SerialOperation } from './operation.js';
@@ -42,6 +44,7 @@ export interface ProposerDirectoryOptions {
 export class ProposerDirectory implements ProposerRule, BidRule {
   readonly #options: ProposerDirectoryOptions;
   readonly #standing: Standing;
+  readonly #sharing: KeySharing = new KeySharing();
 
   constructor(options: ProposerDirectoryOptions) {
     const { self, health, spreader, turn } = options;
@@ -87,6 +90,7 @@ export class ProposerDirectory implements ProposerRule, BidRule {
     const facts = this.#factsOf(hash, isDriven ? self : this.#holderOf(operation, record), hopsOf(target));
     facts.mayMove = facts.holder !== 0 && this.#mayMove(hash);
     if (hasJustCome && facts.holder !== 0) this.#addWishes(facts, operation, record);
+    if (hasJustCome && facts.hops === 0) this.#addSharing(facts, operation);
     operation.choice = chooseProposer(facts);
     return isDriven && operation.choice.reason === 'unfit' ? self : this.#next(facts, operation.choice);
   }
@@ -163,6 +167,7 @@ export class ProposerDirectory implements ProposerRule, BidRule {
       mayMove: false,
       zoneWriter: 0,
       isWantedHere: false,
+      isGathered: false,
       spread: undefined,
       hasFullDisk: false,
     };
@@ -196,6 +201,16 @@ export class ProposerDirectory implements ProposerRule, BidRule {
   #mayMove(hash: number): boolean {
     const { ballots, longKeys, pulls, turn } = this.#options;
     return longKeys.workerOf(hash) === 0 && pulls.pageSourceOf(hash) === 0 && !ballots.isContended(hash, turn.nowMs);
+  }
+
+  /** MemDB's clients choose a replica themselves, and atomic databases are spread. Hot path. */
+  #addSharing(facts: KeyFacts, { hash, key, isFromClient, isWrite }: SerialOperation): void {
+    const { self, links, health } = this.#options;
+    const first = facts.replicas[0];
+    if (first === self || isFromClient || !isWrite || isAtomicDatabase(databaseAt(key.view, key.start, key.length)))
+      return;
+    if (facts.holder !== 0) this.#sharing.onWrite(hash, facts.holder !== self);
+    else facts.isGathered = this.#sharing.gathers(hash) && links[first]?.isLong === false && health.isSteady(first);
   }
 
   /** Adds what the arrival of an operation says about where its key is wanted (docs/design/proposers.md#moves). Hot path. */

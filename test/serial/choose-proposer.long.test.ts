@@ -20,6 +20,7 @@ const STILL = {
   mayMove: true,
   zoneWriter: 0,
   isWantedHere: false,
+  isGathered: false,
   spread: undefined,
   hasFullDisk: false,
 } as const;
