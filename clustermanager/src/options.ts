@@ -1,5 +1,5 @@
 import type { Address, Client } from '@memdb/client';
-import type { EvictionPolicy, WireApplication } from '@memdb/protocol';
+import type { EvictionPolicy, RoomReports, WireApplication, WireTopology } from '@memdb/protocol';
 
 export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -80,6 +80,11 @@ export interface ApplicationActions {
   remove(name: string): Promise<object>;
 }
 
+/** A reconfiguration that gives data to the nodes that are there. */
+export type FillingChange =
+  | { readonly kind: 'rebalance' }
+  | { readonly kind: 'leave' | 'remove'; readonly node: number };
+
 /** The credentials that a manager accepts. They can change while it runs. */
 export interface ManagerAccess {
   /** The admin keys that are accepted at login. The manager connects to the nodes with the first that they accept. */
@@ -117,6 +122,13 @@ export interface ManagerOptions extends ManagerAccess {
     /** Hears of each change, and answers with `setAccess`. */
     readonly onChange: (all: readonly WireApplication[]) => void;
   };
+  /** Why the nodes lack the room for a change; `override` names the way to go on anyway. Without it the manager checks no room. */
+  readonly roomRefusal?: (
+    topology: WireTopology,
+    change: FillingChange,
+    reports: RoomReports,
+    override: string,
+  ) => string | undefined;
   /** How long a token from `POST /login` is valid. */
   readonly sessionMs: number;
   /** Origins that browsers may call from, besides the manager's own. Empty: CORS is off. */

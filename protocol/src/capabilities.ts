@@ -83,6 +83,8 @@ const FIRST_FORMATS = {
   boundedAdds: 7,
   /** Partitions with the same replicas list them in one order, and their chores follow another. */
   oneOrder: 7,
+  /** Placement weighs a partition by the applications whose database 0 lies in it. */
+  evenApplications: 7,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -201,7 +201,7 @@ export {
   writeQuorumGetReply,
 } from './quorum-get-reply.js';
 export * from './range-messages.js';
-export { peakMemoryRefusal, rebalanceRefusal } from './rebalance-refusals.js';
+export { peakMemoryRefusal, type RoomReports, rebalanceRefusal } from './rebalance-refusals.js';
 export * from './released.js';
 export * from './reply.js';
 export * from './request-expiry.js';

@@ -13,5 +13,12 @@ export { decodeRedisPorts, encodeRedisPorts, type RedisPorts } from './redis-por
 export { NO_BASE, SerialHead, serialHasRoot, serialRepliesBytes } from './serial-head.js';
 export { ANSWERED_BYTES } from './serial-request.js';
 export { fillSerialHead, serialStateOf } from './serial-state.js';
-export { FORMAT_SETTING, ORDER_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from './topology.js';
+export {
+  FORMAT_SETTING,
+  hasUnevenApplications,
+  ORDER_SETTING,
+  PLACEMENT_SETTING,
+  STEPS_SETTING,
+  UNEVEN_SETTING,
+} from './topology.js';
 export { waitersOf } from './type-descriptors.js';

@@ -9,7 +9,7 @@ export function isRebalancing(topology: Pick<WireTopology, 'settings'>): boolean
 export function pendingChangesOf(topology: WireTopology): readonly (WireChange | { readonly kind: 'rebalance' })[] {
   const { pending } = topology;
   if (pending === undefined) return [];
-  return pending.changes.length === 0 && isRebalancing(topology) ? [{ kind: 'rebalance' }] : pending.changes;
+  return pending.changes.length === 0 ? [{ kind: 'rebalance' }] : pending.changes;
 }
 
 /** The groups of nodes that share no partition with any node outside. Groups and their nodes are sorted by number. */

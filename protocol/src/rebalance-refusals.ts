@@ -1,3 +1,5 @@
+import type { ApplicationsReport } from './applications.js';
+import type { AtomicDatabaseReport } from './atomic-databases.js';
 import { capabilitiesOf } from './capabilities.js';
 import type { LimitReport } from './health.js';
 import { formatOf, type WireTopology } from './topology.js';
@@ -8,6 +10,18 @@ export function rebalanceRefusal(topology: Pick<WireTopology, 'settings'>): stri
   return 'a rebalance needs cluster format 6; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"';
 }
 
+/** What a node's status says about its room. */
+interface RoomReport {
+  readonly keys: number;
+  readonly accountedBytes: number;
+  readonly limits: readonly LimitReport[];
+  readonly atomicDatabases?: readonly AtomicDatabaseReport[] | undefined;
+  readonly applications?: ApplicationsReport | undefined;
+}
+
+/** By node number; undefined for a node that does not answer. */
+export type RoomReports = ReadonlyMap<number, RoomReport | undefined>;
+
 /** One node in the preview of a reconfiguration. */
 interface NodePeak {
   readonly node: number;
@@ -15,7 +29,7 @@ interface NodePeak {
   readonly partitionsPeak?: number | undefined;
 }
 
-/** Names a node that would refuse writes at its peak in a previewed rebalance; undefined if all have room, or evict. */
+/** Names a node that would refuse writes at its peak in a previewed rebalance; undefined if all have room, or evict. It takes all partitions as equal. */
 export function peakMemoryRefusal(
   nodes: readonly NodePeak[],
   limitsOf: (node: number) => readonly Pick<LimitReport, 'name' | 'used' | 'max' | 'evicts'>[] | undefined,

@@ -140,6 +140,8 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
     }
     case 'rebalance':
       if (pending === undefined) return isBalanced(topology);
+      // A replacement, for one, leaves the applications where they are.
+      if (changes.length > 0 && placementOf(topology) === 'copysets' && hasUnevenApplications(topology)) return false;
       return (
         placementOf(topology) !== 'scattered' &&
         (keepsOneOrder(topology) || !capabilitiesOf(formatOf(topology)).oneOrder)
@@ -207,10 +209,19 @@ export const PLACEMENT_SETTING = 'placement';
 export const STEPS_SETTING = 'placement.steps';
 /** Set if partitions with the same replicas are to list them in one order. */
 export const ORDER_SETTING = 'placement.order';
+/** Set while a rebalance would spread the applications more evenly. */
+export const UNEVEN_SETTING = 'placement.uneven';
 
 /** The settings that an operator has set, without those in which the cluster keeps its own state. */
 export function operatorSettingsOf({ settings }: Pick<WireTopology, 'settings'>): WireTopology['settings'] {
-  const own = [FORMAT_SETTING, PLACEMENT_SETTING, STEPS_SETTING, ORDER_SETTING, EARLIER_REPLICA_COUNT_SETTING];
+  const own = [
+    FORMAT_SETTING,
+    PLACEMENT_SETTING,
+    STEPS_SETTING,
+    ORDER_SETTING,
+    UNEVEN_SETTING,
+    EARLIER_REPLICA_COUNT_SETTING,
+  ];
   return settings.filter(({ name }) => !own.includes(name));
 }
 
@@ -223,16 +234,20 @@ export function operatorSettingsOf({ settings }: Pick<WireTopology, 'settings'>)
  */
 export type PlacementKind = 'scattered' | 'adopting' | 'partial' | 'copysets';
 
-/** Whether a rebalance has nothing to do: the data is in copysets, and the same replicas have one order if the format allows that. */
+/** Whether a rebalance has nothing to do: the data is in copysets, the applications are even, and the same replicas have one order if the format allows that. */
 export function isBalanced(topology: Pick<WireTopology, 'settings' | 'owners' | 'replicas'>): boolean {
   const { owners, replicas } = topology;
-  if (placementOf(topology) !== 'copysets') return false;
+  if (placementOf(topology) !== 'copysets' || hasUnevenApplications(topology)) return false;
   if (!keepsOneOrder(topology)) return !capabilitiesOf(formatOf(topology)).oneOrder;
   const lists = Array.from({ length: owners.length / replicas }, (_, at) =>
     owners.slice(at * replicas, (at + 1) * replicas),
   );
   const orders = new Set(lists.map((list) => list.join()));
   return orders.size === new Set(lists.map((list) => list.sort().join())).size;
+}
+
+export function hasUnevenApplications({ settings }: Pick<WireTopology, 'settings'>): boolean {
+  return settings.some(({ name }) => name === UNEVEN_SETTING);
 }
 
 /** Whether reconfigurations give the same replicas one order, as in a new cluster and after a rebalance. */

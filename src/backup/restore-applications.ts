@@ -1,4 +1,5 @@
 import {
+  isBalanced,
   isRestoring,
   MemDbError,
   ownerOfDatabase,
@@ -7,10 +8,12 @@ import {
   type WireApplication,
 } from '@memdb/protocol';
 import type { DatabaseOwner } from '../model/database-names.js';
+import { hasUnevenApplications } from '@memdb/protocol/internal';
+import { withEvennessNoted } from '../cluster/epochs/even-applications.js';
 import { DatabaseRange } from '../model/database-range.js';
 import { ApplicationRegistry, findApplication, type RegistryOptions } from '../provisioning/application-registry.js';
 import { beingRemoved } from '../provisioning/applications.js';
-import { findFreeRange, requireFreeName } from '../provisioning/free-place.js';
+import { findFreeRange, isFreeRange, requireFreeName } from '../provisioning/free-place.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { BackupContents } from './backup-contents.js';
 import { BackupLogs } from './backup-logs.js';
@@ -19,6 +22,7 @@ import type { ApplicationPart, RestorePart } from './restore-part.js';
 
 /** How long a restore waits for the end of a removal, while all nodes answer. */
 const REMOVAL_WAIT_MS = 120_000;
+const REBALANCE_WAIT_MS = 60_000;
 
 interface ApplicationOptions extends RegistryOptions {
   readonly onWarning: (text: string) => void;
@@ -71,11 +75,48 @@ export async function reserveApplication({ saved, first }: ApplicationPart, opti
   const { name, count } = saved;
   await new ApplicationRegistry(options).change(name, async (held, view) => {
     if (held === undefined) await requireFreeName(name, view, options);
-    const isFree = held === undefined && (await findFreeRange(count, view, options)) === first;
+    const isFree = held === undefined && (await isFreeRange(new DatabaseRange(first, count), view, options));
     if (isFree) return { ...saved, first, salts: [RESTORING_SALT] };
     const message = `nothing is restored, because the cluster's applications or databases have changed meanwhile; restore again`;
     throw new CliError('name-in-use', ExitCode.failed, message);
   });
+}
+
+/**
+ * Spreads the applications of a whole restore over an empty cluster, if they would crowd some nodes. They are entered without a secret
+ * for that, and the rebalance has nothing to copy yet.
+ */
+export async function placeApplications(
+  applications: readonly WireApplication[],
+  options: ApplicationOptions,
+): Promise<void> {
+  const { client, timeoutMs, onWarning } = options;
+  const registry = new ApplicationRegistry(options);
+  const placed = applications.filter(({ removal }) => removal === Removal.none);
+  const view = placed.length === 0 ? undefined : await registry.tryRead();
+  if (view === undefined) return;
+  const absent = placed.filter(({ name }) => findApplication(view, name) === undefined);
+  const all = [...view.newest.all, ...absent];
+  if (!hasUnevenApplications(withEvennessNoted({ ...view.topology, applications: { revision: 0, all } }))) return;
+  const warn = (why: string): void =>
+    onWarning(`the applications will lie unevenly (${why}); run memdb rebalance afterwards`);
+  if (view.absent.length > 0) return warn(`node ${view.absent.join(' and node ')} is away`);
+  try {
+    for (const saved of absent)
+      await registry.change(
+        saved.name,
+        (held) => held ?? { ...saved, eviction: 'noeviction', salts: [RESTORING_SALT] },
+      );
+    onWarning(
+      'the applications are first spread over the nodes. They stay listed as restoring until a restore has ended',
+    );
+    await client.admin.change({ kind: 'rebalance' }, { timeoutMs });
+    const { topology } = await registry.until((now) => isBalanced(now.topology), REBALANCE_WAIT_MS);
+    if (!isBalanced(topology)) warn('their move has not ended in time');
+  } catch (error) {
+    if (!(error instanceof MemDbError)) throw error;
+    warn(error.message);
+  }
 }
 
 /** Enters applications, after their data, so that none of their programs finds a part of it. Returns the shortfalls. */

@@ -18,6 +18,7 @@ import { raiseStamps, restoreMarginOf } from './raise-stamps.js';
 import { requireEmpty } from './require-empty.js';
 import {
   existingApplication,
+  placeApplications,
   placeOfApplication,
   planApplications,
   requireDatabases,
@@ -203,6 +204,7 @@ async function planRestore(
         Object.keys(counts.databases).map((one) => part.targetOf(Number(one))),
       );
     await requireNoCounters(client, contents.counters(), timeoutMs);
+    if (part.isWhole) await placeApplications(applications, options);
   }
   const room = await Room.read(options);
   const present = new Map(room.topology.settings.map(({ name, value }) => [name, value]));

@@ -1,6 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@memdb/client';
-import { type ApplicationsReport, formatOf, MemDbError, type WireApplication } from '@memdb/protocol';
+import {
+  type ApplicationsReport,
+  formatOf,
+  MemDbError,
+  type WireApplication,
+  type WireTopology,
+} from '@memdb/protocol';
 
 export interface RegistryOptions {
   /** Changes need an admin key. */
@@ -18,6 +24,8 @@ export interface RegistryView {
   readonly absent: readonly number[];
   /** The cluster's format. */
   readonly format: number;
+  /** It has the newest applications. */
+  readonly topology: WireTopology;
 }
 
 const POLL_MS = 100;
@@ -51,6 +59,7 @@ export class ApplicationRegistry {
         byNode: new Map(sorted),
         absent: nodes.map(({ number }) => number).filter((node) => !byNode.has(node)),
         format: formatOf(topology),
+        topology: { ...topology, applications: newest },
       }
     );
   }

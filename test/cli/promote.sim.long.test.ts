@@ -1,7 +1,7 @@
 import type { WireTopology } from '@memdb/protocol';
 import test from 'ava';
+import { partitionOfDatabase } from '../../src/cluster/epochs/application-weights.js';
 import { preferenceListsOf } from '../../src/cluster/epochs/epoch-roles.js';
-import { partitionOfDatabase } from '../../src/cluster/reconfiguration/partition-contents.js';
 import { Applications } from '../../src/provisioning/applications.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';

@@ -1,5 +1,15 @@
 import type { ClusterTopology } from '@memdb/client';
-import { copysetsOf, formatOf, formatUuid, pendingChangesOf, placementOf, tightestLimit } from '@memdb/protocol';
+import {
+  copysetsOf,
+  formatOf,
+  formatUuid,
+  isBalanced,
+  pendingChangesOf,
+  placementOf,
+  tightestLimit,
+  type WireTopology,
+} from '@memdb/protocol';
+import { hasUnevenApplications } from '@memdb/protocol/internal';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
 import { healthOf, isServing, limitsOf } from './health.js';
@@ -167,6 +177,7 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
     owners: preferenceLists(owners, replicas),
     nextOwners: pending === undefined ? null : preferenceLists(pending.owners, pending.replicas),
     placement: placementOf(topology),
+    rebalance: reasonToRebalance(topology),
     copysets: copysetsOf(topology),
     nodes: nodes.map(({ number, zone, host, state }) => ({
       number,
@@ -176,6 +187,12 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
       share: shares.get(number) ?? 0,
     })),
   };
+}
+
+function reasonToRebalance(topology: WireTopology): Ring['rebalance'] {
+  if (topology.pending !== undefined || isBalanced(topology)) return null;
+  if (placementOf(topology) !== 'copysets') return 'copysets';
+  return hasUnevenApplications(topology) ? 'applications' : 'order';
 }
 
 /** Splits the topology's flat replica array into one preference list of node numbers for each partition. */

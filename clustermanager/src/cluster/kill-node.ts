@@ -53,7 +53,7 @@ export async function killNode(
   return { node, id, graceful, requestedAtMs, endedAfterMs, noticedAfterMs, noticedBy };
 }
 
-function isUnresponsive({ state }: NodeView): boolean {
+export function isUnresponsive({ state }: NodeView): boolean {
   return state === 'dead' || state === 'unreachable' || state === 'suspect';
 }
 

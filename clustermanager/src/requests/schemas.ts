@@ -193,6 +193,13 @@ export const killQuery = strictObjectSchema({
   graceful: z.enum(['true', 'false']).optional().describe('true: it finishes what it accepted and exits with 0'),
 });
 
+export const roomQuery = strictObjectSchema({
+  skipSizeCheck: z
+    .enum(['true', 'false'])
+    .optional()
+    .describe('true: go on even if the data does not seem to fit the nodes'),
+});
+
 export const killedSchema = z
   .object({
     node: z.number().int(),
@@ -214,7 +221,11 @@ export const ringSchema = z
     nextOwners: z.array(z.array(z.number().int())).nullable().describe('as they will be after the pending change'),
     placement: z
       .enum(['scattered', 'adopting', 'partial', 'copysets'])
-      .describe('`copysets` once a rebalance has nothing to copy'),
+      .describe('`copysets` once the partitions are in copysets'),
+    rebalance: z
+      .enum(['copysets', 'applications', 'order'])
+      .nullable()
+      .describe('what a rebalance would chiefly mend; `order` copies nothing'),
     copysets: z.array(z.array(z.number().int())).describe('groups of nodes that share no partition with other nodes'),
     nodes: z.array(
       z.object({ number: z.number().int(), zone: z.string(), host: z.string(), state: z.string(), share: z.number() }),

@@ -94,13 +94,6 @@ export function unfencedNodes({ nodes }: ClusterTopology, reports: NodeReports):
   return nodes.filter(({ number }) => !fenced.includes(number));
 }
 
-/** Adds the applications, which the topology of a client lacks. */
-export function withApplications(topology: ClusterTopology, reports: NodeReports): ClusterTopology {
-  const all = [...reports.values()].flatMap((report) => report?.applications ?? []);
-  const [applications] = all.sort((one, other) => other.revision - one.revision);
-  return applications === undefined ? topology : { ...topology, applications };
-}
-
 /** Sums the partition transfer progress of all nodes that answered. */
 export function totalTransferProgress(reports: NodeReports): TransferProgress {
   const sum = (field: keyof TransferProgress): number =>

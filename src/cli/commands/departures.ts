@@ -1,7 +1,7 @@
 import type { ClusterTopology, NodeDescription } from '@memdb/client';
 import type { Command } from 'commander';
-import { lossOf } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
+import { type Peak, peakOfRequests } from '../../provisioning/reconfiguration-room.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import {
   fetchNodeReports,
@@ -14,14 +14,7 @@ import type { CliContext } from '../context/cli-context.js';
 import type { LossOptions } from '../reconfiguration/loss-plan.js';
 import { addLossOptions, planLoss } from '../reconfiguration/loss-plan.js';
 import { surveyLoss } from '../reconfiguration/loss-survey.js';
-import {
-  addRoomOption,
-  type Peak,
-  peakPreview,
-  peakWithout,
-  type RoomOptions,
-  requireRoom,
-} from '../reconfiguration/room-check.js';
+import { addRoomOption, peakPreview, type RoomOptions, requireRoom } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -50,7 +43,7 @@ export function registerLeaveCommand(program: Command, context: CliContext): voi
         }
         const server = nodesOfSameServer(topology, number);
         const going = server[0] === number ? server : [number];
-        requireRoom(peakWithout(topology, going, reports), options, 'Add a node first. ');
+        requireRoom(peakOfRequests(topology, [{ kind: 'leave', node: number }], reports), options, 'leave');
         const others = going.length > 1 ? `, with all ${going.length} processes of its server` : '';
         return {
           request: { kind: 'leave', node: number },
@@ -87,15 +80,10 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
       const named = names.map((name) => findNode(name, client.topology));
       const nodes = [...new Map(named.map((node) => [node.number, node])).values()];
       const siblings = nodes.flatMap(({ number }) => nodesOfSameServer(topology, number));
-      const peakOfOrdinary = (reports: NodeReports): Peak | undefined => {
-        const away = topology.nodes.map(({ number }) => number).filter((number) => reports.get(number) === undefined);
-        const going = away.filter((number) => siblings.includes(number));
-        // The nodes refuse to remove one that answers, or to lose writes, and say what to do instead.
-        const isRefused = going.length === 0 || lossOf(topology, away).stranded.length > 0;
-        return isRefused ? undefined : peakWithout(topology, going, reports);
-      };
+      const removals = nodes.map(({ number }) => ({ kind: 'remove', node: number }) as const);
+      const peakOfOrdinary = (reports: NodeReports): Peak | undefined => peakOfRequests(topology, removals, reports);
       const planOrdinary = (reports: NodeReports): ReconfigurationPlan => {
-        requireRoom(peakOfOrdinary(reports), options, 'memdb replace with a new node needs no room. ');
+        requireRoom(peakOfOrdinary(reports), options, 'remove');
         return planRemoval(nodes);
       };
       if (acceptLoss !== true) return planOrdinary(await fetchNodeReports(client, topology));

@@ -1,6 +1,6 @@
 import type { ClusterTopology } from '@memdb/client';
 import { copysetsOf, formatOf, isBalanced, placementOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
-import { peerCountOf } from '@memdb/protocol/internal';
+import { hasUnevenApplications, peerCountOf } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -75,7 +75,11 @@ export function registerNodesCommand(program: Command, context: CliContext): voi
       if (couldGain && topology.pending === undefined)
         context.report.note('The data is not in copysets; memdb rebalance shows what it would copy to get there.');
       else if (placement === 'copysets' && !isBalanced(topology) && topology.pending === undefined)
-        context.report.note('memdb rebalance would make writes faster, and copy nothing.');
+        context.report.note(
+          hasUnevenApplications(topology)
+            ? 'The applications are spread unevenly; memdb rebalance shows what it would copy.'
+            : 'memdb rebalance would make writes faster, and copy nothing.',
+        );
     }),
   );
 }

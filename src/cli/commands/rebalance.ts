@@ -1,9 +1,11 @@
-import { isBalanced, isTakenUp, peakMemoryRefusal, placementOf } from '@memdb/protocol';
+import { isBalanced, isTakenUp, placementOf } from '@memdb/protocol';
+import { hasUnevenApplications } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
-import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { peakOfRequests } from '../../provisioning/reconfiguration-room.js';
 import { fetchNodeReports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { fetchPreview, previewText } from '../reconfiguration/preview.js';
+import { addRoomOption, type RoomOptions, requireRoom } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -11,26 +13,38 @@ import {
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
-/** `memdb rebalance`: moves the partitions into copysets, and gives the replicas of each one order. */
+const OF_COPYSETS = {
+  question: 'Move the data into copysets?',
+  done: 'the data is in copysets; memdb nodes shows them',
+  begun: 'the data moves into copysets',
+};
+const OF_APPLICATIONS = {
+  question: 'Spread the applications evenly over the nodes?',
+  done: 'the applications are spread evenly; memdb databases shows where they lie',
+  begun: 'applications move to the nodes that have room',
+};
+
+/** `memdb rebalance`: moves the partitions into copysets, gives the replicas of each one order, and evens the applications out. */
 export function registerRebalance(program: Command, context: CliContext): void {
   const command = program
     .command('rebalance')
-    .description('move the data into copysets, so that calls share messages and syncs (needs the admin key)');
-  addReconfigurationOptions(command).action((options: ReconfigurationOptions) =>
+    .description('move the data into copysets, and spread the applications evenly (needs the admin key)');
+  addRoomOption(addReconfigurationOptions(command)).action((options: ReconfigurationOptions & RoomOptions) =>
     runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan | undefined> => {
       if (isBalanced(topology)) {
         const text = 'the data is in copysets already; nothing moves\n';
         context.report.result({ change: 'rebalance', epoch: topology.epoch, done: true }, text);
         return undefined;
       }
+      const hasCopysets = placementOf(topology) === 'copysets';
+      const isForApplications = hasCopysets && hasUnevenApplications(topology);
       const plan = {
         request: { kind: 'rebalance' },
         isDone: isBalanced,
-        done: 'the data is in copysets; memdb nodes shows them',
-        begun: 'the data moves into copysets',
+        ...(isForApplications ? OF_APPLICATIONS : OF_COPYSETS),
       } as const;
       if (isTakenUp(topology, plan.request)) return { ...plan, question: undefined };
-      if (placementOf(topology) === 'copysets')
+      if (hasCopysets && !isForApplications)
         return {
           ...plan,
           question: undefined,
@@ -39,9 +53,8 @@ export function registerRebalance(program: Command, context: CliContext): void {
       const preview = await fetchPreview(client, plan.request);
       context.report.note(previewText(preview).trimEnd());
       const reports = await fetchNodeReports(client, topology, options.timeout);
-      const refusal = peakMemoryRefusal(preview.nodes, (node) => reports.get(node)?.limits);
-      if (refusal !== undefined) throw new CliError('memory-full', ExitCode.failed, refusal);
-      return { ...plan, question: 'Move the data into copysets?' };
+      requireRoom(peakOfRequests(topology, [plan.request], reports), options, 'rebalance');
+      return plan;
     }),
   );
 }

@@ -3,8 +3,9 @@ import { impossibleRemovalText } from '../../cluster/reconfiguration/impossible-
 import { contentsText } from '../../cluster/reconfiguration/partition-contents.js';
 import { lossOf } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
+import { withApplications } from '../../provisioning/reconfiguration-room.js';
 import type { NodeReports } from '../cluster/nodes.js';
-import { unfencedNodes, withApplications } from '../cluster/nodes.js';
+import { unfencedNodes } from '../cluster/nodes.js';
 import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsOf } from './stateful-set.js';
 
 /** What happened to the nodes that do not answer, and how to undo it. Empty if there is nothing to say. */

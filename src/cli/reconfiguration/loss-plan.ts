@@ -4,9 +4,10 @@ import type { Command } from 'commander';
 import { databasesIn, nameOfDatabase } from '../../cluster/reconfiguration/partition-contents.js';
 import { emptyPartitionsText, promotedTopology } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../../model/away-text.js';
+import { type Peak, peakOf } from '../../provisioning/reconfiguration-room.js';
 import type { CliContext } from '../context/cli-context.js';
 import { checkSurvey, fenceLostNodes, type LossSurvey, surveyLoss } from './loss-survey.js';
-import { addRoomOption, type Peak, peakOf, peakPreview, type RoomOptions, requireRoom } from './room-check.js';
+import { addRoomOption, peakPreview, type RoomOptions, requireRoom } from './room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,

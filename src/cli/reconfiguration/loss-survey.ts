@@ -2,8 +2,9 @@ import { type Client, type ClusterTopology, MemDbError } from '@memdb/client';
 import type { PromotionRequest, WireNode } from '@memdb/protocol';
 import { type Loss, lossOf, promotionRefusal } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../../model/away-text.js';
+import { withApplications } from '../../provisioning/reconfiguration-room.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { fetchNodeReports, type NodeReports, unfencedNodes, withApplications } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReports, unfencedNodes } from '../cluster/nodes.js';
 
 /** A node is asked this often to begin a promotion, with this pause. */
 const [ATTEMPTS_MAX, PAUSE_MS] = [150, 200];

@@ -1,6 +1,7 @@
 import { placementOf, serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
 import { type NamedPlacement, orderOwners, place, placeInCopysets, type RingNode } from 'hash-ring-ts';
 import { preferenceListOf, preferenceListsOf, type ReplicaTable } from './epoch-roles.js';
+import { evenApplications } from './even-applications.js';
 import { orderReplicas } from './order-replicas.js';
 import { pairProcesses } from './pair-processes.js';
 
@@ -17,6 +18,8 @@ export interface PreviousPlacement {
   readonly topology: WireTopology;
   /** Maps the number of each node that is being replaced to the UUID of its replacement. */
   readonly replaced: ReadonlyMap<number, string | undefined>;
+  /** Whether the applications are to be evened out although no server changes. */
+  readonly isRebalance?: boolean;
 }
 
 /**
@@ -65,8 +68,9 @@ export function placeNodesInCopysets(
   const servers = serversOf(nodes);
   const holders =
     before === undefined ? Array.from({ length: partitions }, (): number[] => []) : preferenceListsOf(before.topology);
+  const unchanged = before && unchangedServerTable(before, servers, replicationFactor);
   const table =
-    (before && unchangedServerTable(before, servers, replicationFactor)) ??
+    unchanged ??
     placeInCopysets({
       nodes: servers.map(ringNodeOf),
       partitions,
@@ -77,8 +81,10 @@ export function placeNodesInCopysets(
   const processes = servers.map((server) => server.map(({ number }) => number));
   const rows = preferenceListsOf(table).map((row) => row.map((server) => processes[server]));
   const paired = pairProcesses(rows, holders);
-  if (hasOneOrder === true) return orderReplicas(paired, nodes, holders);
-  const { replicas, owners } = orderOwners(paired, holders);
+  const evens = before !== undefined && (unchanged === undefined || before.isRebalance === true);
+  const placed = evens ? evenApplications(paired, nodes, before.topology) : paired;
+  if (hasOneOrder === true) return orderReplicas(placed, nodes, holders);
+  const { replicas, owners } = orderOwners(placed, holders);
   return { replicas, owners };
 }
 

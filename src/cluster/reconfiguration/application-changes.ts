@@ -7,6 +7,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import { DatabaseRange } from '../../model/database-range.js';
+import { withEvennessNoted } from '../epochs/even-applications.js';
 
 type ApplicationRequest = WireRequest & { readonly kind: 'application' };
 
@@ -42,5 +43,9 @@ export function withApplicationChange(
   if (request === undefined) return undefined;
   const changed = all.filter(({ name }) => name !== request.name).concat(request.next ?? []);
   changed.sort((one, other) => (one.name < other.name ? -1 : 1));
-  return { ...topology, epoch: topology.epoch + 1, applications: { revision: revision + 1, all: changed } };
+  return withEvennessNoted({
+    ...topology,
+    epoch: topology.epoch + 1,
+    applications: { revision: revision + 1, all: changed },
+  });
 }

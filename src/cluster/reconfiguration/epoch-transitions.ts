@@ -14,7 +14,7 @@ import {
   siblingsOf,
   withCopiesNoted,
 } from '@memdb/protocol';
-import { ORDER_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
+import { hasUnevenApplications, ORDER_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
 import {
   isConnecting,
@@ -25,6 +25,7 @@ import {
   votersOf,
   withSettingValue,
 } from '../epochs/epoch-roles.js';
+import { withEvennessNoted } from '../epochs/even-applications.js';
 import { orderReplicas } from '../epochs/order-replicas.js';
 import { placeNodes, placeNodesInCopysets } from '../epochs/place-nodes.js';
 import { finishedStepsOf, nextStep } from './steps.js';
@@ -97,7 +98,8 @@ export function beginReconfiguration(
   if (!requests.some(({ kind }) => kind === 'rebalance')) return buildReconfiguredTopology(topology, [], requests);
   const { oneOrder } = capabilitiesOf(formatOf(topology));
   const ordered = oneOrder ? withSettingValue(topology, ORDER_SETTING, 'one') : topology;
-  if (oneOrder && placementOf(topology) === 'copysets' && requests.every(({ kind }) => kind === 'rebalance')) {
+  const isPlaced = placementOf(topology) === 'copysets' && !hasUnevenApplications(topology);
+  if (oneOrder && isPlaced && requests.every(({ kind }) => kind === 'rebalance')) {
     // A whole placement might also move partitions between processes, and nobody was asked about a copy.
     const rows = preferenceListsOf(topology);
     return { ...ordered, epoch: topology.epoch + 1, ...orderReplicas(rows, topology.nodes, rows) };
@@ -138,7 +140,7 @@ function buildReconfiguredTopology(
   const isScattered = placementOf(topology) === 'scattered';
   const place = isScattered ? placeNodes : placeNodesInCopysets;
   const settings = { partitions: topology.partitions, replicationFactor, hasOneOrder: keepsOneOrder(topology) };
-  const goal = place(next, settings, { topology, replaced });
+  const goal = place(next, settings, { topology, replaced, isRebalance: steps.length === 0 });
   const table = isScattered ? goal : nextStep(topology, goal);
   const pending = { begun: begun.epoch, isPaused: false, changes: steps, ...table };
   const reconfigured = withFinishedSteps(
@@ -159,7 +161,8 @@ export function amendReconfiguration(
 ): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
-  if (kept.length + requests.length === 0 && !isRebalancing(topology)) return abortReconfiguration(topology);
+  const isRebalance = pending.changes.length === 0 || isRebalancing(topology);
+  if (kept.length + requests.length === 0 && !isRebalance) return abortReconfiguration(topology);
   const next = buildReconfiguredTopology({ ...topology, pending: undefined }, kept, requests);
   return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
 }
@@ -250,7 +253,9 @@ function applyPendingReconfiguration(topology: WireTopology): WireTopology {
   const committed = withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
   // A promotion may leave fewer replicas than its servers could hold. The next reconfiguration makes up for that.
   const isShort = replicas < Math.min(committed.replicationFactor, votersOf(committed).length);
-  return isShort && placementOf(committed) === 'copysets' ? withPlacement(committed, 'partial') : committed;
+  return withEvennessNoted(
+    isShort && placementOf(committed) === 'copysets' ? withPlacement(committed, 'partial') : committed,
+  );
 }
 
 function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTopology {

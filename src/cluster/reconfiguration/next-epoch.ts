@@ -1,5 +1,6 @@
 import { fencedMembersOf, formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import { isConnecting, nodeOf } from '../epochs/epoch-roles.js';
+import { withEvennessNoted } from '../epochs/even-applications.js';
 import { withFormatVersion } from '../epochs/formats.js';
 import { withApplicationChange } from './application-changes.js';
 import { connectingFirstIfNeeded } from './connecting.js';
@@ -47,7 +48,7 @@ export interface NextEpochInputs {
  */
 export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireTopology | undefined {
   if (facts.format > formatOf(topology))
-    return withFormatVersion({ ...topology, epoch: topology.epoch + 1 }, facts.format);
+    return withEvennessNoted(withFormatVersion({ ...topology, epoch: topology.epoch + 1 }, facts.format));
   const isOpen = (request: WireRequest): boolean => !isTakenUp(topology, request);
   const open = facts.requests.filter(isOpen);
   const requests = facts.isDiskless ? withRemovalsOfFormerSelves(topology, open, facts.reachable).filter(isOpen) : open;

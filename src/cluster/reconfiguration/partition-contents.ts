@@ -1,17 +1,7 @@
-import { keyHash, partitionOfHash, viewOf, type WireTopology } from '@memdb/protocol';
 import { databaseName } from '../../model/database-names.js';
-import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import { DATABASES, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import { LIBRARIES_KEY } from '../../model/libraries-key.js';
-
-type Layout = Pick<WireTopology, 'hashSeed' | 'partitions' | 'applications'>;
-
-export function partitionOfDatabase(layout: Layout, database: number): number {
-  return partitionOfKey(layout, databaseKeyPrefix(database));
-}
-
-function partitionOfKey({ hashSeed, partitions }: Layout, key: Uint8Array): number {
-  return partitionOfHash(keyHash(key, viewOf(key), 0, key.length, hashSeed), partitions);
-}
+import { type Layout, partitionOfDatabase, partitionOfKey } from '../epochs/application-weights.js';
 
 /** The atomic databases that lie in these partitions, whether or not they have keys. */
 export function databasesIn(layout: Layout, partitions: readonly number[]): number[] {

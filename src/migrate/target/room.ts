@@ -14,6 +14,7 @@ import { showBytes } from '../../model/byte-text.js';
 import { describeDatabase } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type DatabaseLimit, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
+import { FILLED_SHARE_MAX, LIMIT_NAMES } from '../../model/limit-states.js';
 import type { SizeLimits } from '../../model/long-commands.js';
 import { BUDGET_SHARE } from '../../serial/collections/eviction-budgets.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -41,17 +42,6 @@ interface NodeRoom {
 
 type ApplicationRoom = Pick<ApplicationsReport, 'all' | 'usedBytes'>;
 
-export const LIMIT_NAMES: Readonly<Record<string, string>> = {
-  max_memory: 'storage.max_memory',
-  max_entries: 'storage.max_entries',
-  log: 'the most that one node can hold',
-  disk: 'the size of its disk',
-  container: 'the memory of its container',
-  machine: 'the memory that its machine leaves it',
-};
-
-/** The share of a limit in bytes that may be filled. The rest is for compaction, and for the writes of clients. */
-export const FILLED_SHARE_MAX = 0.9;
 /** A node that evicts begins with that earlier. */
 const EVICTING_SHARE_MAX = 0.8;
 /** In this time the nodes notice that they hold too much, and begin to evict. */

@@ -1,11 +1,13 @@
 import {
   type ApplicationsReport,
   CounterEntryList,
+  isRestoring,
   type LimitReport,
   Opcode,
   Removal,
   type WireTopology,
 } from '@memdb/protocol';
+import { hasUnevenApplications } from '@memdb/protocol/internal';
 import { TIMES_PER_LIFETIME_MAX } from '../../counters/lifetime.js';
 import { showBytes } from '../../model/byte-text.js';
 import { Condition, Effect } from '../../model/change.js';
@@ -33,6 +35,8 @@ export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
 const EVICTING_SHARE = 0.9;
 /** The limits fit a node if they leave the rest of its memory for checkpoints and compaction. */
 const FITTING_SHARE = 0.5;
+/** Hashing may give a node this much more than its share, which is no reason to warn. */
+const HASHING_SLACK = 1 / 16;
 
 /** Less than this share of its limit is not worth hurrying for. */
 const CROWDING_SHARE_MIN = 1 / 64;
@@ -60,6 +64,7 @@ export class ApplicationLimits {
   #byName: ReadonlyMap<string, ApplicationTally> = new Map();
   /** By application: those of its databases that evict, by its own numbers. */
   readonly #evicting: Map<ApplicationTally, readonly number[]> = new Map();
+  #isUneven = false;
 
   constructor(options: ApplicationLimitsOptions, keyOverheadOf: (root: RootKey) => number) {
     this.#options = options;
@@ -104,22 +109,39 @@ export class ApplicationLimits {
     );
   }
 
-  /** An atomic database is not divided, so a node that holds one may have to hold all of its application. */
+  /** The bytes of an application's database, wherever it lies; undefined for any other. */
+  sizeOfDatabase(database: number): number | undefined {
+    const tally = this.#options.store.applications.ownerOfDatabase(database);
+    return tally && this.#usage.sizeOf(tally, database - tally.application.first);
+  }
+
   get warning(): string | undefined {
-    const { sets, store } = this.#options;
-    if (this.#byName.size === 0) return undefined;
+    const { memoryBytesMax } = this.#options.store.bounds;
+    if (this.#byName.size === 0 || memoryBytesMax === 0) return undefined;
+    const bytes = this.#bytesWhenFull;
+    if (bytes <= FITTING_SHARE * memoryBytesMax) return undefined;
+    const remedy = this.#isUneven ? 'spread them with memdb rebalance' : 'lower them, or add memory or nodes';
+    return `the limits of the applications add up to ${showBytes(bytes)} on this node, over half of its storage.max_memory of ${showBytes(memoryBytesMax)}, so one can fill it for all: ${remedy}`;
+  }
+
+  /** What this node would hold if all applications grew to their limits: in database 0 of their Redis stores, or in their main stores. */
+  get #bytesWhenFull(): number {
+    const { sets } = this.#options;
     const held = Array.from({ length: sets.partitions }, (_, at) => sets.ofPartition(at)).filter(
       ({ selfIndex }) => selfIndex !== -1,
     );
-    let bytes = 0;
+    let [placed, byRedis, byMain] = [0, 0, 0];
     for (const tally of this.#byName.values()) {
-      const [{ application }, roots] = [tally, this.#usage.rootsOf(tally)];
-      const share = roots.some(({ hash }) => sets.ofHash(hash).selfIndex !== -1) ? 1 : held.length / sets.partitions;
-      if (application.removal === Removal.none) bytes += share * application.limitBytes;
+      const { removal, limitBytes } = tally.application;
+      if (removal !== Removal.none) continue;
+      const isHere = sets.ofHash(this.#usage.rootsOf(tally)[0].hash).selfIndex !== -1;
+      const left = this.bytesLeftTo(tally);
+      placed += isHere ? limitBytes : 0;
+      byRedis += tally.total + (isHere ? left : 0);
+      byMain += tally.total + (left * held.length) / sets.partitions;
     }
-    const { memoryBytesMax } = store.bounds;
-    if (memoryBytesMax === 0 || bytes <= FITTING_SHARE * memoryBytesMax) return undefined;
-    return `the limits of the applications add up to ${showBytes(bytes)} on this node, over half of its storage.max_memory of ${showBytes(memoryBytesMax)}, so one can fill it for all: lower them, or add memory`;
+    const expected = Math.round(Math.max(byRedis, byMain));
+    return expected > (1 + HASHING_SLACK) * placed ? expected : placed;
   }
 
   /** Returns the limits of the atomic databases: those of `settings`, lowered to what their applications have left at each moment. */
@@ -127,6 +149,7 @@ export class ApplicationLimits {
     const { applications } = this.#options.store;
     const limits = new Map(settings);
     this.#usage.onEpoch(topology);
+    this.#isUneven = hasUnevenApplications(topology);
     this.#byName = new Map(applications.tallies.map((tally) => [tally.application.name, tally]));
     this.#evicting.clear();
     for (const [name, tally] of this.#byName) {
@@ -157,6 +180,8 @@ export class ApplicationLimits {
     const { removal, limitBytes, eviction } = tally.application;
     if (removal !== Removal.none) return APPLICATION_REMOVED;
     if (!isLimited || this.#usage.usedBy(tally) < limitBytes) return undefined;
+    // A restore brings back all that the application had, which may have been a little more.
+    if (isRestoring(tally.application)) return undefined;
     const mayShrink = store.tombstones + store.expired.count + tally.forgettable.total !== 0;
     return eviction === 'noeviction' && this.#usage.isReplicaOfAll && !mayShrink
       ? APPLICATION_STAYS_FULL

@@ -106,20 +106,20 @@ export function ActionDialog({ kind, node, onClose }: ActionDialogProps) {
         {node.pid === undefined ? '' : `, process ${node.pid}`}
       </p>
       <p>{text}</p>
-      {kind === 'leave' || kind === 'remove' ? <Movement kind={kind} node={node.number} /> : null}
+      {kind === 'leave' || kind === 'remove' ? <Movement query={`kind=${kind}&node=${node.number}`} /> : null}
     </ConfirmDialog>
   );
 }
 
 /** Previews the data that a reconfiguration would move, and its cost. */
-function Movement({ kind, node }: { readonly kind: 'leave' | 'remove'; readonly node: number }) {
+export function Movement({ query }: { readonly query: string }) {
   const [preview, setPreview] = useState<Preview>();
   const [problem, setProblem] = useState('');
   useEffect(() => {
-    call<Preview>('GET', `/topology/preview?kind=${kind}&node=${node}`).then(setPreview, (error: unknown) =>
+    call<Preview>('GET', `/topology/preview?${query}`).then(setPreview, (error: unknown) =>
       setProblem(messageOf(error)),
     );
-  }, [kind, node]);
+  }, [query]);
   if (problem !== '') return <p class="problem">{problem}</p>;
   if (preview === undefined) return <p class="muted">Working out what would move…</p>;
   const { copies, bytes, replicas, replicationFactor, withoutQuorum, waits } = preview;

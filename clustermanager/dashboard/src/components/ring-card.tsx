@@ -3,6 +3,7 @@ import type { Ring } from '../documents.js';
 import { showShare } from '../format.js';
 import { zoneColor, zonesOf } from '../node-colors.js';
 import { NodeColors, NodeSwatch } from './node-swatch.js';
+import { RebalanceOffer } from './rebalance-offer.js';
 
 export interface RingCardProps {
   readonly ring: Ring | undefined;
@@ -34,6 +35,7 @@ export function RingCard({ ring, states }: RingCardProps) {
           <Legend nodes={ring.nodes} states={states} />
           <Marks />
           <Copysets ring={ring} />
+          {ring.rebalance === null ? null : <RebalanceOffer reason={ring.rebalance} />}
         </>
       )}
     </section>
@@ -41,7 +43,7 @@ export function RingCard({ ring, states }: RingCardProps) {
 }
 
 /** Lists the groups of nodes that hold their partitions among themselves. */
-function Copysets({ ring: { copysets, placement, nextOwners } }: { readonly ring: Ring }) {
+function Copysets({ ring: { copysets } }: { readonly ring: Ring }) {
   return (
     <ul class="hint ring-key" aria-label="Copysets">
       {copysets.map((members, index) => (
@@ -49,11 +51,6 @@ function Copysets({ ring: { copysets, placement, nextOwners } }: { readonly ring
           Copyset {index + 1}: {members.length === 1 ? 'node' : 'nodes'} {members.join(', ')}
         </li>
       ))}
-      {placement === 'copysets' || nextOwners !== null ? null : (
-        <li>
-          <code>memdb rebalance</code> makes copysets as small as possible
-        </li>
-      )}
     </ul>
   );
 }

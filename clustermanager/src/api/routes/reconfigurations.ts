@@ -1,9 +1,11 @@
 import type { z } from '@hono/zod-openapi';
 import type { Client, ClusterChange } from '@memdb/client';
-import { peakMemoryRefusal, rebalanceRefusal } from '@memdb/protocol';
+import { rebalanceRefusal } from '@memdb/protocol';
 import { listConflicts } from '../../cluster/conflicts.js';
+import { isUnresponsive } from '../../cluster/kill-node.js';
 import type { NodeView } from '../../cluster/node-view.js';
 import type { ManagerContext } from '../../context.js';
+import type { FillingChange } from '../../options.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
 import {
   conflictsSchema,
@@ -12,6 +14,7 @@ import {
   previewQuery,
   previewSchema,
   reconfigurationAcceptedSchema,
+  roomQuery,
 } from '../../requests/schemas.js';
 import { type Action, runAction } from '../action.js';
 import type { Api } from '../environment.js';
@@ -19,6 +22,7 @@ import { noBody, noQuery, responses, route } from '../route-parts.js';
 import { requireNode } from './nodes.js';
 
 type NodeAction = 'leave' | 'remove' | 'replace';
+type RoomQuery = z.infer<typeof roomQuery>;
 
 const summaries: Readonly<Record<NodeAction, string>> = {
   leave: 'The node hands over what it owns, and then exits',
@@ -36,15 +40,21 @@ export function registerReconfigurations(api: Api, context: ManagerContext): voi
       method: 'post',
       path: `/topology/${kind}`,
       operationId: kind === 'rebalance' ? kind : `${kind}Change`,
-      summary: kind === 'rebalance' ? 'Move the data into copysets' : `The change that is pending: ${kind}`,
+      summary:
+        kind === 'rebalance'
+          ? 'Move the data into copysets, and spread the applications evenly'
+          : `The change that is pending: ${kind}`,
       middleware: noBody,
-      request: { query: noQuery, headers: idempotencyHeader },
+      request: { query: kind === 'rebalance' ? roomQuery : noQuery, headers: idempotencyHeader },
       responses: responses(reconfigurationAcceptedSchema, 'it was asked for'),
     });
     api.openapi(controlRoute, async (request) => {
       return (await runAction(request, context, {
         name: kind,
-        act: () => (kind === 'rebalance' ? rebalance(context) : requestReconfiguration(context, { kind })),
+        act: () =>
+          kind === 'rebalance'
+            ? rebalance(context, request.req.valid('query'))
+            : requestReconfiguration(context, { kind }),
       })) as never;
     });
   }
@@ -65,18 +75,26 @@ function registerNodeReconfiguration(
     operationId: method === 'delete' ? 'deleteNode' : `${kind}Node`,
     summary: summaries[kind],
     middleware: noBody,
-    request: { params: nodeParameter, query: noQuery, headers: idempotencyHeader },
+    request: { params: nodeParameter, query: kind === 'replace' ? noQuery : roomQuery, headers: idempotencyHeader },
     responses: responses(reconfigurationAcceptedSchema, 'it was asked for'),
   });
   api.openapi(changeRoute, async (request) => {
     const { id } = request.req.valid('param');
-    return (await runAction(request, context, () => nodeActionOf(context, kind, requireNode(context, id)))) as never;
+    return (await runAction(request, context, () =>
+      nodeActionOf(context, kind, requireNode(context, id), request.req.valid('query')),
+    )) as never;
   });
 }
 
-function nodeActionOf(context: ManagerContext, kind: NodeAction, { number: node, address, state }: NodeView): Action {
+function nodeActionOf(
+  context: ManagerContext,
+  kind: NodeAction,
+  { number: node, address, state }: NodeView,
+  query: RoomQuery,
+): Action {
   const act = (): Promise<object> => {
-    if (kind !== 'leave' || state !== 'dead') return requestReconfiguration(context, { kind, node });
+    if (kind === 'replace') return requestReconfiguration(context, { kind, node });
+    if (kind === 'remove' || state !== 'dead') return requestIfItFits(context, { kind, node }, query);
     const advice = 'Start it again, or remove it.';
     throw new ApiError(409, 'node-dead', `Node ${node} (${address}) is dead and cannot hand over. ${advice}`);
   };
@@ -105,15 +123,28 @@ async function previewOf({ admin }: Client, change: ClusterChange): Promise<z.in
   return (await admin.preview(change)) as z.infer<typeof previewSchema>;
 }
 
-async function rebalance(context: ManagerContext): Promise<object> {
-  const { link, watcher } = context;
-  const { nodes } = await previewOf(link.open, { kind: 'rebalance' });
-  const refusal = peakMemoryRefusal(
-    nodes,
-    (node) => watcher.nodes.find(({ number }) => number === node)?.status?.limits,
-  );
+async function rebalance(context: ManagerContext, query: RoomQuery): Promise<object> {
+  const refusal = rebalanceRefusal(await context.link.open.admin.topology());
+  if (refusal !== undefined) throw badRequest(refusal);
+  return await requestIfItFits(context, { kind: 'rebalance' }, query);
+}
+
+function requestIfItFits(
+  context: ManagerContext,
+  change: FillingChange,
+  { skipSizeCheck }: RoomQuery,
+): Promise<object> {
+  const { topology, nodes } = context.watcher;
+  if (topology === undefined || skipSizeCheck === 'true') return requestReconfiguration(context, change);
+  const reports = nodes.flatMap((node) => {
+    const { number, status } = node;
+    if (isUnresponsive(node) || status?.storage === undefined) return [];
+    const { storage, limits = [], atomicDatabases, applications } = status;
+    return [[number, { ...storage, limits, atomicDatabases, applications }] as const];
+  });
+  const refusal = context.options.roomRefusal?.(topology, change, new Map(reports), 'skipSizeCheck=true');
   if (refusal !== undefined) throw new ApiError(409, 'memory-full', refusal);
-  return await requestReconfiguration(context, { kind: 'rebalance' });
+  return requestReconfiguration(context, change);
 }
 
 function registerConflictList(api: Api, { link, watcher }: ManagerContext): void {
