@@ -68,11 +68,12 @@ export interface CommandRunner {
 interface ApplicationSettings {
   readonly memory?: string | number | undefined;
   readonly eviction?: EvictionPolicy | undefined;
+  readonly databases?: number | undefined;
 }
 
 /** What an administrator does with applications. A refusal is an error with a `code`. */
 export interface ApplicationActions {
-  create(name: string, settings: ApplicationSettings & { readonly databases?: number | undefined }): Promise<object>;
+  create(name: string, settings: ApplicationSettings & { readonly takeOver?: string | undefined }): Promise<object>;
   show(name: string): Promise<object>;
   set(name: string, settings: ApplicationSettings): Promise<object>;
   rotate(name: string): Promise<object>;

@@ -20,6 +20,20 @@ export interface WireApplication {
   /** A random UUID for each valid secret, the newest last. There are two during a rotation, and none during a removal. */
   readonly salts: readonly string[];
   readonly removal: number;
+  /** Set while it gives back the databases after its first `count`. Only from format 7 on. */
+  readonly shrinking?: { readonly count: number; readonly stage: 'closing' | 'checking' };
+}
+
+/** By their numbers on the wire (docs/design/applications.md#giving-databases-back). */
+const SHRINKING_STAGES = [undefined, 'closing', 'checking'] as const;
+
+/** How many databases its programs reach. */
+export function openCountOf({ count, shrinking }: WireApplication): number {
+  return shrinking?.count ?? count;
+}
+
+export function withoutShrinking({ shrinking: _, ...rest }: WireApplication): WireApplication {
+  return rest;
 }
 
 /** The only salt of an application whose data a restore is still writing. No secret is derived from it. */
@@ -37,6 +51,15 @@ export interface WireApplications {
 
 export const NO_APPLICATIONS: WireApplications = { revision: 0, all: [] };
 
+/** An access key of the keys file with `atomic_from`. */
+export interface KeyWithRange {
+  readonly id: string;
+  readonly first: number;
+  readonly count: number;
+  /** Whether it lacks some right within those databases. */
+  readonly isLimited: boolean;
+}
+
 /** The field `applications` of a node's status. */
 export interface ApplicationsReport extends WireApplications {
   /** By name: the bytes that count against the limit. */
@@ -48,7 +71,13 @@ export interface ApplicationsReport extends WireApplications {
   /** Tells the node's key of role `apps` from others; absent if it has none. */
   readonly rootDigest?: string | undefined;
   /** The databases and the names that the keys file has given out. */
-  readonly granted: { readonly databases: readonly number[]; readonly names: readonly string[] };
+  readonly granted: {
+    readonly databases: readonly number[];
+    readonly names: readonly string[];
+    /** Release 0.6.0 says neither. The names are those of the access keys without a range. */
+    readonly ranges?: readonly KeyWithRange[];
+    readonly leaderlessNames?: readonly string[];
+  };
   /** Where Redis clients reach this node. */
   readonly redis?: { readonly host: string; readonly port: number; readonly isEncrypted: boolean } | undefined;
   /** Its other ports for Redis clients, as "host:port", and the name that sentinels are asked for. Release 0.6.0 does not say. */
@@ -70,6 +99,8 @@ export type ApplicationSummary = {
   readonly state: 'active' | 'rotating' | 'restoring' | 'removing';
   readonly keyPrefix: string;
   readonly databases: number;
+  /** How many further ones it is giving back; absent if none. */
+  readonly returningDatabases?: number;
   readonly usedBytes: number;
   readonly limitBytes: number;
   /** Absent while it is far from its limit, or evicts to stay within it. */
@@ -81,7 +112,7 @@ export function summarizeApplication(
   application: WireApplication,
   report: Pick<ApplicationsReport, 'usedBytes' | 'nearLimit'>,
 ): ApplicationSummary {
-  const { name, count, limitBytes, eviction, salts, removal } = application;
+  const { name, count, limitBytes, eviction, salts, removal, shrinking } = application;
   const inUse = salts.length > 1 ? 'rotating' : 'active';
   const state = removal !== Removal.none ? 'removing' : isRestoring(application) ? 'restoring' : inUse;
   const share = new Map(Object.entries(report.nearLimit ?? {})).get(name);
@@ -89,7 +120,8 @@ export function summarizeApplication(
     name,
     state,
     keyPrefix: keyPrefixOf(name),
-    databases: count,
+    databases: openCountOf(application),
+    ...(shrinking && { returningDatabases: count - shrinking.count }),
     usedBytes: report.usedBytes[name],
     limitBytes,
     ...(share !== undefined && { limitState: share < 1 ? 'near' : 'reached' }),
@@ -133,14 +165,14 @@ export function ownerOfDatabase(all: readonly WireApplication[], database: numbe
 
 export function writeApplications(body: BodyWriter, { revision, all }: WireApplications): void {
   body.u32(revision).u8(all.length);
-  for (const { name, first, count, limitBytes, eviction, salts, removal } of all) {
+  for (const { name, first, count, limitBytes, eviction, salts, removal, shrinking } of all) {
     body
       .string(name)
       .u8(first)
       .u8(count)
       .u64(limitBytes)
       .u8(EVICTION_POLICIES.indexOf(eviction))
-      .u8(removal)
+      .u8(removal | (SHRINKING_STAGES.indexOf(shrinking?.stage) << 2) | ((shrinking?.count ?? 0) << 4))
       .u8(salts.length);
     for (const salt of salts) body.uuid(salt);
   }
@@ -155,12 +187,23 @@ export function readApplications(reader: BodyReader): WireApplications {
 function readApplication(reader: BodyReader): WireApplication {
   const name = reader.string(APPLICATION_NAME_BYTES_MAX, 'name of an application');
   const [first, count, limitBytes] = [reader.u8('first database'), reader.u8('databases'), reader.u64('limit')];
-  const [eviction, removal] = [EVICTION_POLICIES[reader.u8('eviction')], reader.u8('removal')];
+  const [eviction, stages] = [EVICTION_POLICIES[reader.u8('eviction')], reader.u8('stages')];
+  const [removal, stage, kept] = [stages & 3, SHRINKING_STAGES[(stages >> 2) & 3], stages >> 4];
   const salts = Array.from({ length: reader.u8('number of salts') }, () => reader.uuid('salt'));
   const hasRange =
     first >= PARTITIONED_DATABASES && count >= 1 && count <= PARTITIONED_DATABASES && first + count <= DATABASES;
-  const hasState = removal <= Removal.empty && salts.length <= 2 && (removal === Removal.none) === salts.length > 0;
+  const hasStage = stage === undefined ? stages === removal : removal === Removal.none && kept >= 1 && kept < count;
+  const hasState = hasStage && salts.length <= 2 && (removal === Removal.none) === salts.length > 0;
   if (!APPLICATION_NAME.test(name) || !hasRange || !hasState || eviction === undefined)
     reader.fail('an invalid application');
-  return { name, first, count, limitBytes, eviction, salts, removal };
+  return {
+    name,
+    first,
+    count,
+    limitBytes,
+    eviction,
+    salts,
+    removal,
+    ...(stage && { shrinking: { count: kept, stage } }),
+  };
 }

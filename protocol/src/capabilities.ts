@@ -85,6 +85,8 @@ const FIRST_FORMATS = {
   oneOrder: 7,
   /** Placement weighs a partition by the applications whose database 0 lies in it. */
   evenApplications: 7,
+  /** An application can give databases back, and take further ones. */
+  resizedApplications: 7,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

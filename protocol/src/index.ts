@@ -6,6 +6,7 @@ export {
   applicationLimitWarnings,
   isRestoring,
   KEY_ID_DIGITS,
+  type KeyWithRange,
   keyIdOfApplication,
   keyPrefixOf,
   NO_APPLICATIONS,
@@ -259,6 +260,7 @@ export * from './tls-failure.js';
 export {
   copiesLost,
   formatOf,
+  hasUnevenApplications,
   isBalanced,
   isTakenUp,
   keepsOneOrder,

@@ -3,7 +3,7 @@
  * the exports of `index.ts` they can change in any release.
  */
 
-export { APPLICATION_NAME_BYTES_MAX } from './applications.js';
+export { APPLICATION_NAME_BYTES_MAX, openCountOf, withoutShrinking } from './applications.js';
 export { readWireWatermark, writeWireWatermark } from './audit-messages.js';
 export { featuresOfFormat, formatOfFeatures } from './opcodes.js';
 export { highestRemembered } from './operation-ids.js';
@@ -15,7 +15,6 @@ export { ANSWERED_BYTES } from './serial-request.js';
 export { fillSerialHead, serialStateOf } from './serial-state.js';
 export {
   FORMAT_SETTING,
-  hasUnevenApplications,
   ORDER_SETTING,
   PLACEMENT_SETTING,
   STEPS_SETTING,

@@ -1,4 +1,5 @@
 import {
+  hasUnevenApplications,
   isBalanced,
   isRestoring,
   MemDbError,
@@ -7,9 +8,9 @@ import {
   Removal,
   type WireApplication,
 } from '@memdb/protocol';
-import type { DatabaseOwner } from '../model/database-names.js';
-import { hasUnevenApplications } from '@memdb/protocol/internal';
+import { withoutShrinking } from '@memdb/protocol/internal';
 import { withEvennessNoted } from '../cluster/epochs/even-applications.js';
+import type { DatabaseOwner } from '../model/database-names.js';
 import { DatabaseRange } from '../model/database-range.js';
 import { ApplicationRegistry, findApplication, type RegistryOptions } from '../provisioning/application-registry.js';
 import { beingRemoved } from '../provisioning/applications.js';
@@ -42,7 +43,7 @@ export async function planApplications(
     return toOpen(part.application);
   }
   if (part.isMoved) return [];
-  const saved = logs.topology?.applications?.all ?? [];
+  const saved = logs.topology?.applications?.all.map(withoutShrinking) ?? [];
   const entered = part.isWhole ? saved : [];
   const databases = [
     ...atomicDatabases.map(({ target }) => target),
@@ -146,7 +147,7 @@ export async function restoreApplications(
 
 /** An application as the logs of a backup have it. */
 export function savedApplication(name: string, backup: LocalBackup): WireApplication {
-  const all = (new BackupLogs(backup, () => {}).topology?.applications?.all ?? []).filter(
+  const all = (new BackupLogs(backup, () => {}).topology?.applications?.all.map(withoutShrinking) ?? []).filter(
     (one) => one.removal === Removal.none && !isRestoring(one),
   );
   const saved = all.find((one) => one.name === name);

@@ -1,5 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { isRestoring, type WireApplication } from '@memdb/protocol';
+import { openCountOf } from '@memdb/protocol/internal';
 import { keyIdOfApplication } from '../model/key-owner.js';
 import { Rights } from '../model/rights.js';
 import type { SharedKey } from './key-ring.js';
@@ -7,11 +8,11 @@ import type { SharedKey } from './key-ring.js';
 /** The access keys of an application, the newest last. `root` is the secret of the key of role `apps`. */
 export function keysOfApplication(root: Uint8Array, application: WireApplication): SharedKey[] {
   if (isRestoring(application)) return [];
-  const { name, first, count, salts } = application;
+  const { name, first, salts } = application;
   return salts.map((salt) => {
     const id = keyIdOfApplication(name, salt);
     const secret = createHmac('sha256', root).update(`memdb application ${name} ${salt}`).digest();
-    const rights = new Rights(id, { application: name, atomicFrom: first, atomicCount: count });
+    const rights = new Rights(id, { application: name, atomicFrom: first, atomicCount: openCountOf(application) });
     return { id, role: 'client', secret, rights };
   });
 }

@@ -9,7 +9,7 @@ import { SystemTimers } from '../platform/process/system-time.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import { Applications } from '../provisioning/applications.js';
-import { peakOfRequests, roomRefusal } from '../provisioning/reconfiguration-room.js';
+import { roomRefusalOfRequest } from '../provisioning/reconfiguration-room.js';
 import { RedisExecutor } from '../redis/proposer/executor.js';
 import { HttpCommands } from '../remote-redis/http-commands.js';
 import { ExitCode } from '../terminal/cli-error.js';
@@ -112,8 +112,7 @@ async function start(
             pause: (ms) => io.pause(ms),
           }),
       },
-      roomRefusal: (topology, change, reports, override) =>
-        roomRefusal(peakOfRequests(topology, [change], reports), override, change.kind),
+      roomRefusal: roomRefusalOfRequest,
       sessionMs: manager.sessionMs,
       corsOrigins: manager.corsOrigins,
       tls: credentials?.server,

@@ -1,3 +1,5 @@
+import type { WireApplication } from '@memdb/protocol';
+import { openCountOf } from '@memdb/protocol/internal';
 import { DATABASES } from './database-prefix.js';
 
 /**
@@ -46,6 +48,12 @@ export class DatabaseRange {
   overlaps(other: DatabaseRange): boolean {
     return this.has(other.first) || other.has(this.first);
   }
+}
+
+/** The databases that an application is giving back, which are usually none. */
+export function returnedRangeOf(application: WireApplication): DatabaseRange {
+  const open = openCountOf(application);
+  return new DatabaseRange(application.first + open, application.count - open);
 }
 
 /** "database 32" or "the databases 32 to 47". */

@@ -3,6 +3,7 @@ import { ApplicationKeys, digestOfRoot } from '../config/application-keys.js';
 import type { SharedKey } from '../config/key-ring.js';
 import { DatabaseRange } from '../model/database-range.js';
 import { keyIdOfApplication, ownerOfApplicationKey } from '../model/key-owner.js';
+import type { Rights } from '../model/rights.js';
 import type { ClusterComponents } from './cluster-components.js';
 import type { NodeKeys, NodeOptions } from './options.js';
 import type { NodeState } from './status.js';
@@ -26,13 +27,15 @@ export function withApplicationKeys(options: NodeOptions, topology: () => WireTo
   };
 }
 
-/** The databases of the applications that `next` has and `last` has not, which may have belonged to others before. */
+/** The databases that applications have in `next` and had not in `last`, which may have belonged to others before. */
 export function rangesOfNewApplications(last: WireTopology | undefined, next: WireTopology): DatabaseRange[] {
   const ownerOf = ({ name, salts }: WireApplication): string =>
     ownerOfApplicationKey(keyIdOfApplication(name, salts[0] ?? ''));
-  const known = new Set(last?.applications?.all.map(ownerOf));
-  const added = next.applications?.all.filter((one) => !known.has(ownerOf(one))) ?? [];
-  return added.map(({ first, count }) => new DatabaseRange(first, count));
+  const counts = new Map(last?.applications?.all.map((one) => [ownerOf(one), one.count]));
+  return (next.applications?.all ?? []).flatMap((one) => {
+    const known = counts.get(ownerOf(one)) ?? 0;
+    return one.count > known ? new DatabaseRange(one.first + known, one.count - known) : [];
+  });
 }
 
 export function reportApplications(
@@ -62,7 +65,10 @@ export function applicationWarnings({ topology, replication }: NodeState, keys: 
     ...(all.length > 0 && keys.preferred('apps') === undefined
       ? ['no application can connect, since the keys file has no key of role "apps": copy that of another node']
       : []),
-    ...shared.map(({ name }) => `the keys file gives out databases of the application ${name}: choose others`),
+    ...shared.map(
+      ({ name }) =>
+        `the keys file gives out databases of the application ${name}: remove that access key once no program uses it, or give it others`,
+    ),
   ].concat(replication?.budgets.applications.warning ?? []);
 }
 
@@ -71,9 +77,22 @@ function grantedBy(keys: NodeKeys): ApplicationsReport['granted'] {
   const databases = restricted.flatMap(({ range, grants }) =>
     range.isAll ? (grants.databases ?? []) : range.databases,
   );
-  const names = restricted.flatMap(({ keyId, grants }) => [
-    keyId,
-    ...(grants.write ?? []).map((prefix) => prefix.split(':')[0]),
-  ]);
-  return { databases: [...new Set(databases)], names: [...new Set(names)] };
+  const namesOf = (all: readonly Rights[]): string[] => [
+    ...new Set(
+      all.flatMap(({ keyId, grants }) => [keyId, ...(grants.write ?? []).map((prefix) => prefix.split(':')[0])]),
+    ),
+  ];
+  const ranges = restricted
+    .filter(({ range }) => !range.isAll)
+    .map((rights) => {
+      const { first, count } = rights.range;
+      return {
+        id: rights.keyId,
+        first,
+        count,
+        isLimited: rights.grants.flush === false || !rights.allowsAll('write', first),
+      };
+    });
+  const leaderlessNames = namesOf(restricted.filter(({ range }) => range.isAll));
+  return { databases: [...new Set(databases)], names: namesOf(restricted), ranges, leaderlessNames };
 }

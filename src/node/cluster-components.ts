@@ -281,6 +281,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const remover = new ApplicationRemover({
     ...common,
     sets: replication.sets,
+    isBusyWith: (hash) => replication.keys.isBusyWith(hash),
     operations: options.operations,
     notices: broker,
     submit: (request) => reconfigurer.submit(request, false),

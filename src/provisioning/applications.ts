@@ -1,3 +1,4 @@
+import { clusterConnections, type OpenConnection } from '@memdb/client/tools';
 import {
   APPLICATION_NAME,
   type ApplicationSummary,
@@ -7,12 +8,15 @@ import {
   formatUrl,
   formatUuid,
   isRestoring,
+  type KeyWithRange,
+  keyIdOfApplication,
   keyPrefixOf,
   MemDbError,
   Removal,
   summarizeApplication,
   type WireApplication,
 } from '@memdb/protocol';
+import { openCountOf, withoutShrinking } from '@memdb/protocol/internal';
 import { digestOfRoot, keysOfApplication } from '../config/application-keys.js';
 import * as kind from '../config/setting-kind.js';
 import { rotatedSalt } from '../model/key-owner.js';
@@ -28,6 +32,8 @@ import {
 } from './application-registry.js';
 import { findFreeRange, requireFreeName } from './free-place.js';
 import { redisUrl } from './redis-url.js';
+import { keepsDatabases, resized } from './resize.js';
+import { keyToTakeOver, requireTakeOver, takeOverWarnings } from './take-over.js';
 
 export interface ApplicationsOptions extends RegistryOptions {
   readonly random: Pick<Random, 'fill'>;
@@ -41,9 +47,20 @@ export interface ApplicationSettings {
   /** Such as "512MiB", or a number of bytes. */
   readonly memory?: string | number | undefined;
   readonly eviction?: EvictionPolicy | undefined;
+  readonly databases?: number | undefined;
 }
 
-export type Described = ApplicationSummary & { readonly warnings: string[] };
+export interface NewApplicationSettings extends ApplicationSettings {
+  /** The id of an access key with `atomic_from`, whose databases become the Redis store. */
+  readonly takeOver?: string | undefined;
+}
+
+type OldConnection = Pick<OpenConnection, 'address' | 'node' | 'protocol' | 'clientName' | 'idleMs'>;
+export type Described = ApplicationSummary & {
+  readonly warnings: string[];
+  /** At the end of a rotation and during one: the connections that use the earlier secret. */
+  readonly oldConnections?: OldConnection[];
+};
 export type WithUrls = Described & {
   readonly keyId: string;
   readonly clientUrl: string;
@@ -52,6 +69,8 @@ export type WithUrls = Described & {
 
 const LIMIT = kind.bytes(2 ** 16, 2 ** 46);
 const SEEDS_MAX = 5;
+/** A node that hangs must not hold up the end of a secret for long. */
+const CONNECTIONS_TIMEOUT_MS = 3000;
 const ADD_ROOT =
   'run `memdb keygen --role apps` once, and append its output to the keys file of every node and manager';
 
@@ -66,20 +85,24 @@ export class Applications {
   }
 
   async show(name: string): Promise<WithUrls> {
-    return this.#withUrls(name, await this.registry.read());
+    const view = await this.registry.read();
+    const shown = await this.#withUrls(name, view);
+    if (shown.state !== 'rotating') return shown;
+    const { oldConnections, warnings } = await this.#usersOfOldSecret(requireApplication(view, name));
+    return { ...shown, oldConnections, warnings: [...shown.warnings, ...warnings] };
   }
 
-  async create(
-    name: string,
-    settings: ApplicationSettings & { readonly databases?: number | undefined },
-  ): Promise<WithUrls> {
-    const { memory, databases: count = ATOMIC_COUNT_MAX, eviction = 'noeviction' } = settings;
+  async create(name: string, settings: NewApplicationSettings): Promise<WithUrls> {
+    const { memory, databases: count = ATOMIC_COUNT_MAX, eviction = 'noeviction', takeOver } = settings;
     if (!APPLICATION_NAME.test(name))
       throw usage(
         'the name of an application has 1 to 48 letters, digits, "_" or "-", and begins with a letter or digit',
       );
-    if (!Number.isInteger(count) || count < 1 || count > ATOMIC_COUNT_MAX)
-      throw usage(`an application has 1 to ${ATOMIC_COUNT_MAX} databases`);
+    requireCount(count);
+    if (takeOver !== undefined && settings.databases !== undefined)
+      throw usage(
+        'an application gets all databases of the access key that it takes over; change their number afterwards',
+      );
     const wanted = {
       name,
       count,
@@ -88,14 +111,32 @@ export class Applications {
       salts: [this.#newSalt()],
       removal: Removal.none,
     };
-    this.#requireRoot(await this.registry.read(), true);
-    return this.#withUrls(name, await addApplication(wanted, this.#options));
+    const view = await this.registry.read();
+    this.#requireRoot(view, true);
+    const key = takeOver === undefined ? undefined : keyToTakeOver(takeOver, view);
+    const created = await this.#withUrls(name, await addApplication(wanted, this.#options, key));
+    if (key !== undefined) created.warnings.push(...takeOverWarnings(key));
+    return created;
   }
 
-  async set(name: string, { memory, eviction }: ApplicationSettings): Promise<Described> {
-    if (memory === undefined && eviction === undefined) throw usage('say what to change: memory or eviction');
+  /** With fewer databases, it waits until the others are free, unless a node is away or the time is up. A warning then says so. */
+  async set(name: string, { memory, eviction, databases }: ApplicationSettings): Promise<Described> {
+    if ((memory ?? eviction ?? databases) === undefined)
+      throw usage('say what to change: memory, eviction or databases');
     const changed = { ...(memory !== undefined && { limitBytes: parseLimit(memory) }), ...(eviction && { eviction }) };
-    return describe(name, await this.#edit(name, () => changed));
+    if (databases === undefined) return describe(name, await this.#edit(name, () => changed));
+    requireCount(databases);
+    const begun = await this.registry.change(name, (_held, now) =>
+      resized({ ...requireApplication(now, name), ...changed }, databases, now, this.#options),
+    );
+    const last = await this.registry.until(
+      (now) =>
+        now.absent.length > 0 ||
+        [...now.byNode.values()].every(({ all }) => !all.some((one) => one.name === name && one.shrinking)),
+    );
+    const view = last.newest.revision < begun.newest.revision ? begun : last;
+    if (openCountOf(requireApplication(view, name)) === databases) return describe(name, view);
+    throw keepsDatabases(name, 'a program has written to one of them meanwhile, or another change has come between');
   }
 
   /** Issues a second secret. During a rotation it gives that secret again. */
@@ -108,23 +149,40 @@ export class Applications {
   }
 
   async finishRotation(name: string): Promise<Described> {
-    const { salts } = requireApplication(await this.registry.read(), name);
+    const rotating = requireApplication(await this.registry.read(), name);
+    const { salts } = rotating;
     if (salts.length === 1)
       throw new CliError(
         'not-rotating',
         ExitCode.failed,
         `${name} has only one secret, and that stays valid; begin with a rotation`,
       );
-    return describe(
-      name,
-      await this.#edit(name, (held) => ({ salts: held.salts.filter((salt) => salt !== salts[0]) })),
-    );
+    const { oldConnections, warnings } = await this.#usersOfOldSecret(rotating);
+    const view = await this.#edit(name, (held) => ({ salts: held.salts.filter((salt) => salt !== salts[0]) }));
+    return { ...describe(name, view), oldConnections, warnings: [...warningsOf(view), ...warnings] };
+  }
+
+  async #usersOfOldSecret({
+    name,
+    salts,
+  }: WireApplication): Promise<{ oldConnections: OldConnection[]; warnings: string[] }> {
+    const { connections, missing } = await clusterConnections(this.#options.client, {
+      timeoutMs: CONNECTIONS_TIMEOUT_MS,
+    });
+    return {
+      oldConnections: connections
+        .filter(({ clientKey }) => clientKey === keyIdOfApplication(name, salts[0]))
+        .map(({ address, node, protocol, clientName, idleMs }) => ({ address, node, protocol, clientName, idleMs })),
+      warnings: missing.map(({ node }) => `node ${node} has not said which of its connections use the earlier secret`),
+    };
   }
 
   /** Revokes the secrets. The nodes then delete the data by themselves. */
   async remove(name: string): Promise<Described> {
     const view = await this.registry.change(name, (held, now) =>
-      held?.removal ? held : { ...(held ?? requireApplication(now, name)), salts: [], removal: Removal.revoked },
+      held?.removal
+        ? held
+        : { ...withoutShrinking(held ?? requireApplication(now, name)), salts: [], removal: Removal.revoked },
     );
     return describe(name, view);
   }
@@ -186,7 +244,11 @@ export class Applications {
 }
 
 /** Gives a new application its databases, and enters it. */
-function addApplication(wanted: Omit<WireApplication, 'first'>, options: RegistryOptions): Promise<RegistryView> {
+function addApplication(
+  wanted: Omit<WireApplication, 'first'>,
+  options: RegistryOptions,
+  takenOver: KeyWithRange | undefined,
+): Promise<RegistryView> {
   const { name, count, salts } = wanted;
   return new ApplicationRegistry(options).change(name, async (held, view) => {
     if (held?.salts.includes(salts[0])) return held;
@@ -197,8 +259,10 @@ function addApplication(wanted: Omit<WireApplication, 'first'>, options: Registr
         ExitCode.failed,
         `there is an application ${name} already; memdb app show ${name} prints its URLs`,
       );
-    await requireFreeName(name, view, options);
-    return { ...wanted, first: await findFreeRange(count, view, options) };
+    await requireFreeName(name, view, options, takenOver?.id);
+    if (takenOver === undefined) return { ...wanted, first: await findFreeRange(count, view, options) };
+    await requireTakeOver(takenOver, wanted.limitBytes, view, options);
+    return { ...wanted, first: takenOver.first, count: takenOver.count };
   });
 }
 
@@ -226,6 +290,9 @@ export function warningsOf({ newest, byNode, absent }: RegistryView): string[] {
   return [
     ...[...byNode].flatMap(([node, { warning }]) => (warning === undefined ? [] : `node ${node}: ${warning}`)),
     ...[...absent, ...behind].map((node) => `node ${node} is away or behind, and follows when it is back`),
+    ...newest.all
+      .filter(({ shrinking }) => shrinking !== undefined)
+      .map(({ name }) => `the databases that ${name} gives back become free once every node has found them empty`),
   ];
 }
 
@@ -240,6 +307,11 @@ export function beingRemoved(name: string, { absent }: RegistryView): CliError {
       ? 'about a minute after its data is deleted'
       : `when node ${absent.join(' and node ')} is back or removed. Start it, or run: memdb remove ${absent.join(' ')}`;
   return new CliError('name-in-use', ExitCode.failed, `${name} is being removed; its name becomes free ${until}`);
+}
+
+function requireCount(count: number): void {
+  if (!Number.isInteger(count) || count < 1 || count > ATOMIC_COUNT_MAX)
+    throw usage(`an application has 1 to ${ATOMIC_COUNT_MAX} databases`);
 }
 
 function parseLimit(memory: ApplicationSettings['memory']): number {

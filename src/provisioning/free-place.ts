@@ -11,16 +11,22 @@ import { requireAllPartitions } from './away-nodes.js';
 /** The databases below it are left to access keys without a range. */
 const FIRST_DATABASE = 32;
 
-/** Throws `CliError` if the keys file has given out the name, or if it has data. */
+/** Throws `CliError` if the keys file has given out the name, or if it has data. `takenOver` is an access key that may have the name. */
 export async function requireFreeName(
   name: string,
   view: RegistryView,
   { client, timeoutMs }: RegistryOptions,
+  takenOver?: string,
 ): Promise<void> {
   const prefix = keyPrefixOf(name);
   const inUse = (why: string): CliError =>
     new CliError('name-in-use', ExitCode.failed, `${why}, or choose another name`);
-  if ([...view.byNode.values()].some(({ granted }) => granted.names.includes(name)))
+  const granted = [...view.byNode.values()].map((report) => report.granted);
+  if (name !== takenOver && granted.some(({ ranges }) => ranges?.some(({ id }) => id === name)))
+    throw inUse(
+      `an access key in the keys file is named ${name}. Make it and its data an application with --take-over ${name}`,
+    );
+  if (granted.some(({ names, leaderlessNames }) => (takenOver === undefined ? names : leaderlessNames)?.includes(name)))
     throw inUse(`an access key in the keys file is named ${name}, or writes ${prefix}. Remove it`);
   if (view.absent.length > 0) await requireAllPartitions(client, `${name} is not created`);
   for (const scan of [client.keysBytes({ prefix, timeoutMs }), client.countersBytes({ prefix, timeoutMs })])
@@ -71,6 +77,10 @@ function takenDatabases({ topology, byNode, newest }: RegistryView): Set<number>
 export function bestRange(count: number, taken: ReadonlySet<number>, topology: WireTopology): number | undefined {
   const [rows, weights] = [preferenceListsOf(topology.pending ?? topology), weightsOf(topology)];
   const [loads, capacities] = [loadsOf(rows, weights), capacitiesOf(topology.nodes)];
+  const homes = (topology.applications?.all ?? []).map(({ first }) => ({
+    first,
+    node: rows[partitionOfDatabase(topology, first)][0],
+  }));
   const choices = gapsOf(taken).flatMap((gap) =>
     gap.databases
       .filter((first) => gap.has(first + count - 1))
@@ -80,8 +90,16 @@ export function bestRange(count: number, taken: ReadonlySet<number>, topology: W
           Math.floor(gap.count / size) - Math.floor(below / size) - Math.floor((gap.count - below - count) / size);
         const partition = partitionOfDatabase(topology, first);
         const fills = rows[partition].map((node) => loads[node] / capacities[node]).sort((a, b) => b - a);
+        // Sentinel divides idle databases among their replicas by this remainder.
+        const { replicas } = topology;
+        const sharers = homes.filter(
+          (home) => home.node === rows[partition][0] && (home.first - first) % replicas === 0,
+        );
         // No rebalance can mend the first three.
-        return { first, costs: [placesLost(ATOMIC_COUNT_MAX), placesLost(count), weights[partition], ...fills] };
+        return {
+          first,
+          costs: [placesLost(ATOMIC_COUNT_MAX), placesLost(count), weights[partition], ...fills, sharers.length],
+        };
       }),
   );
   choices.sort((one, other) => one.costs.map((cost, at) => cost - other.costs[at]).find(Boolean) ?? 0);

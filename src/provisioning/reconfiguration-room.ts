@@ -114,6 +114,15 @@ export function roomRefusal(
   return `nothing was changed, because ${peakText(peak)}, and a full node refuses the writes of all its keys. ${OTHER_WAYS[kind ?? ''] ?? 'Raise'} that limit on the nodes that stay and restart them one at a time, or delete keys. ${override} goes on anyway; then add new nodes as soon as it is done`;
 }
 
+export function roomRefusalOfRequest(
+  topology: WireTopology,
+  request: ReconfigurationRequest,
+  reports: RoomReports,
+  override: string,
+): string | undefined {
+  return roomRefusal(peakOfRequests(topology, [request], reports), override, request.kind);
+}
+
 function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, number) => sum + number, 0);
 }

@@ -1,17 +1,23 @@
 import {
   BodyReader,
   BodyWriter,
+  Consistency,
   type Message,
   Namespace,
   Removal,
   viewOf,
+  type WireApplication,
   type WireRequest,
   type WireTopology,
 } from '@memdb/protocol';
+import { withoutShrinking } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { returnedRangeOf } from '../model/database-range.js';
 import { type Notices, REMOVALS_TOPIC } from '../model/notices.js';
+import { deletedOrExpiredAtMs } from '../model/serial-record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
+import { type RootKey, rootKeyOf } from '../serial/spreading/root-keys.js';
 import type { StoredName } from '../storage/index/application-bytes.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
 import type { Store } from '../storage/store.js';
@@ -27,6 +33,7 @@ export interface ApplicationRemoverOptions {
   readonly notices: Notices;
   readonly timers: Timers;
   readonly turn: Turn;
+  readonly isBusyWith: (hash: number) => boolean;
   readonly submit: (request: WireRequest) => void;
 }
 
@@ -37,7 +44,10 @@ const PAUSE_MS_PER_SLOT = 0.002;
 /** In this time the revoked connections are closed, and a deletion that has failed comes to its end. */
 const SETTLING_MS = 2500;
 
-/** Deletes what this node holds of removed applications, and moves their removals on (docs/design/applications.md#removal). */
+/**
+ * Does this node's part in each stage by which an application is removed or gives databases back, and asks for the next stage when
+ * all nodes have done theirs (docs/design/applications.md#removal).
+ */
 export class ApplicationRemover {
   /** The applications under removal of which the last search has found no value. */
   emptied: readonly string[] = [];
@@ -65,7 +75,7 @@ export class ApplicationRemover {
     this.#finished.clear();
     this.#settledMs = turn.nowMs + SETTLING_MS;
     this.emptied = [];
-    this.#steps = this.#removed.length === 0 ? undefined : this.#run();
+    this.#steps = this.#removed.length + this.#shrinking.length === 0 ? undefined : this.#run();
     if (this.#steps === undefined) notices.unlisten(REMOVALS_TOPIC, this);
     else notices.listen(REMOVALS_TOPIC, this);
     this.#goOnIn(0);
@@ -85,7 +95,7 @@ export class ApplicationRemover {
     this.#finished.set(first, finished);
     const held = applications.all.find((one) => one.first === first);
     if (held === undefined || !nodes.every(({ number }) => finished.has(number))) return;
-    const next = held.removal === Removal.empty ? undefined : { ...held, removal: held.removal + 1 };
+    const next = inNextStage(held);
     this.#options.submit({ kind: 'application', revision: applications.revision, name: held.name, next });
   }
 
@@ -94,6 +104,10 @@ export class ApplicationRemover {
 
   get #removed(): ApplicationTally[] {
     return this.#options.store.applications.tallies.filter(({ application }) => application.removal !== Removal.none);
+  }
+
+  get #shrinking(): WireApplication[] {
+    return this.#topology.applications?.all.filter(({ shrinking }) => shrinking !== undefined) ?? [];
   }
 
   #goOnIn(ms: number): void {
@@ -109,18 +123,60 @@ export class ApplicationRemover {
 
   /** Yields how long to pause. It goes on only when no deletion is under way. */
   *#run(): Generator<number, void> {
-    const { self, store, notices, turn } = this.#options;
+    const { store, turn } = this.#options;
     for (;;) {
+      for (const application of this.#shrinking)
+        if (this.#hasShrunk(application)) this.#reportFinished(application.first);
+      if (this.#removed.length === 0) yield PAUSE_MS;
       while (!store.applications.isCounted) yield PAUSE_MS;
       for (const tally of this.#removed) {
         const { name, first, removal } = tally.application;
         const { values, slots } = removal === Removal.empty ? { values: 0, slots: 0 } : yield* this.#deleteAll(tally);
         this.emptied = this.emptied.filter((other) => other !== name).concat(values === 0 ? name : []);
         if (turn.nowMs >= this.#settledMs && (removal === Removal.empty || tally.total === 0))
-          notices.notify(REMOVALS_TOPIC, new BodyWriter().u32(this.#topology.epoch).u16(self).u8(first).finish());
+          this.#reportFinished(first);
         yield PAUSE_MS + (values === 0 ? Math.ceil(slots * PAUSE_MS_PER_SLOT) : 0);
       }
     }
+  }
+
+  #reportFinished(first: number): void {
+    const { self, notices } = this.#options;
+    notices.notify(REMOVALS_TOPIC, new BodyWriter().u32(this.#topology.epoch).u16(self).u8(first).finish());
+  }
+
+  /** Whether this node has finished the stage in which an application gives databases back. */
+  #hasShrunk(application: WireApplication): boolean {
+    const { turn, isBusyWith } = this.#options;
+    const roots = returnedRangeOf(application).databases.map((one) => rootKeyOf(one, this.#topology.hashSeed));
+    if (roots.some(({ hash }) => isBusyWith(hash))) return false;
+    if (application.shrinking?.stage === 'closing') return turn.nowMs >= this.#settledMs;
+    const used = roots.filter((root) => this.#holdsValue(root));
+    for (const root of used) this.#reopenIfUsed(application, root);
+    return used.length === 0;
+  }
+
+  #holdsValue({ key, hash }: RootKey): boolean {
+    const { store } = this.#options;
+    const { found } = store;
+    return (
+      store.lookup(hash, viewOf(key), 0, key.length) && deletedOrExpiredAtMs(found.kind, found.view, found.offset) !== 0
+    );
+  }
+
+  /** The value of this replica may be outdated or undecided, so a majority is asked. After a failure the next pass asks again. */
+  #reopenIfUsed(application: WireApplication, { key }: RootKey): void {
+    const revision = this.#topology.applications?.revision ?? 0;
+    const request = {
+      kind: 'application',
+      revision,
+      name: application.name,
+      next: withoutShrinking(application),
+    } as const;
+    this.#client.contains(key, Consistency.serial, {
+      resolve: (hasKeys) => hasKeys && this.#options.submit(request),
+      reject: () => {},
+    });
   }
 
   /** Each replica begins with the partitions in which it is first, so that few keys are deleted twice. */
@@ -155,4 +211,11 @@ export class ApplicationRemover {
       },
     });
   }
+}
+
+function inNextStage(held: WireApplication): WireApplication | undefined {
+  const { shrinking, removal } = held;
+  if (shrinking?.stage === 'closing') return { ...held, shrinking: { ...shrinking, stage: 'checking' } };
+  if (shrinking !== undefined) return { ...withoutShrinking(held), count: shrinking.count };
+  return removal === Removal.empty ? undefined : { ...held, removal: removal + 1 };
 }

@@ -114,6 +114,13 @@ export class KeyRouter {
     return this.#queues.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
+  /** Whether any request for a key with this hash is queued here, is in a round, or has been forwarded and is unanswered. */
+  isBusyWith(hash: number): boolean {
+    const { coordinator, forwarder } = this.#options;
+    const forwarded = forwarder.requests.slots.filter(({ target }) => target !== undefined);
+    return [...this.#queues.all(), ...coordinator.inFlight.all(), ...forwarded].some((one) => one.hash === hash);
+  }
+
   /**
    * Runs or queues a get, set, delete, contains or quorumGet that has no operation id. `set` is the replica set of its
    * key. Hot path.

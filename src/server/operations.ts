@@ -198,6 +198,8 @@ export class Operations {
       noRoom = applications.refusalOf(false, keyValue.view, keyValue.keyStart, keyLength, rights !== undefined);
     else if (opcode === Opcode.delete)
       noRoom = applications.refusalOfTombstone(hash, keyValue.view, keyValue.keyStart, keyLength);
+    if (opcode === Opcode.set || opcode === Opcode.delete)
+      noRoom ??= applications.closed.refusalOf(keyValue.view, keyValue.keyStart, keyLength, request.epoch);
     if (noRoom !== undefined) return noRoom;
     keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
@@ -258,7 +260,11 @@ export class Operations {
       namespace === Namespace.key
         ? keyHash(bytes, view, start, length, hashSeed)
         : counterHash(bytes, view, start, length, hashSeed);
-    const noRoom = replication.budgets.applications.refusalOfOperation(operation, opcode, rights !== undefined);
+    const { applications } = replication.budgets;
+    const closed =
+      operation.isWrite && task !== 'add' && applications.closed.refusalOf(view, start, length, request.epoch);
+    if (closed) return operation.mayBeApplied ? { ...closed, outcome: 'unknown' } : closed;
+    const noRoom = applications.refusalOfOperation(operation, opcode, rights !== undefined);
     if (noRoom !== undefined) return noRoom;
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;

@@ -274,3 +274,17 @@ test.serial('status, preview and refusal name the applications and the databases
     );
   t.true(JSON.parse((await memdb('promote', '--dry-run', '--json')).text).emptyDatabases.includes('shop/0'));
 });
+
+test.serial('an application that was giving databases back ends that after a promotion', async (t) => {
+  const { memdb, cluster, world, pass } = without(3, []);
+  const applications = new Applications(operatorOptions(cluster, world.createPorts('admin', true), 10_000));
+  await world.settle(applications.create('shop', { memory: '1MiB' }), world.nowMs + 10_000);
+  cluster.crash('n3');
+  t.like(await world.settle(applications.set('shop', { databases: 2 }), world.nowMs + 20_000), {
+    returningDatabases: 14,
+  });
+  cluster.crash('n2');
+  pass(2000);
+  t.like(await memdb('promote', '--yes'), { code: 0 });
+  t.true(world.runUntil(() => cluster.node('n1').topology?.applications?.all[0].count === 2, world.nowMs + 20_000));
+});

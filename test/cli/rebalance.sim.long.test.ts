@@ -1,5 +1,8 @@
-import { placementOf } from '@memdb/protocol';
+import { placementOf, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
+import { Applications, warningsOf } from '../../src/provisioning/applications.js';
+import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import { crowdingApplications } from '../provisioning/staged-applications.js';
 import { running } from './simulated-cli.js';
 
 test('an upgraded cluster keeps its placement until memdb rebalance, which goes on after an abort', async (t) => {
@@ -71,4 +74,33 @@ test('memdb rebalance gives the copysets of release 0.6.0 one order, and asks no
   t.is(new Set(cluster.topology?.owners.filter((_, at) => at % 3 === 0)).size, 1);
   t.notRegex((await memdb('nodes')).text, /memdb rebalance/);
   t.deepEqual(lostKeys(), []);
+});
+
+test.serial('after memdb rebalance, twelve nodes hold four applications of which each fills three', async (t) => {
+  const { world, cluster, memdb, lostKeys } = running(
+    { nodes: 12, partitions: 32, memoryBytesMax: 2 ** 24, awaits: true },
+    false,
+  );
+  const options = operatorOptions(cluster, world.createPorts('admin', true), 10_000);
+  const operator = new Applications(options);
+  const settle = <Result>(work: Promise<Result>): Promise<Result> => world.settle(work, world.nowMs + 60_000);
+  const warnings = async (): Promise<string[]> => warningsOf(await settle(operator.registry.read()));
+  const applications = crowdingApplications(cluster.topology as WireTopology, 4, 2 ** 23);
+  const value = 'x'.repeat(4096);
+  for (const one of applications) {
+    await settle(operator.registry.change(one.name, () => one));
+    await settle(options.client.set(`${one.name}:k`, value));
+    for (let at = 0; at < 25; at++) await settle(options.client.database(one.first).set(`k${at}`, value));
+  }
+  world.run(world.nowMs + 500);
+  t.regex((await warnings())[0], /^node 1: .* spread them with memdb rebalance/);
+  t.regex((await memdb('nodes')).text, /applications are spread unevenly/);
+  const { bytes } = await settle(options.client.admin.preview({ kind: 'rebalance' }));
+  t.is(Math.floor((bytes as number) / (3 * 25 * 4096)), 3, 'three databases, with three replicas each');
+  t.like(await memdb('rebalance'), { code: 2 });
+  t.regex((await memdb('rebalance', '--yes')).text, /18 partition replicas would move.*spread evenly/s);
+  t.deepEqual([await warnings(), lostKeys()], [[], []]);
+  for (const { first } of applications) t.is(await settle(options.client.database(first).get('k24')), value);
+  t.regex((await memdb('rebalance')).text, /nothing moves/);
+  t.not((await settle(operator.create('fifth', { memory: '1MiB' }))).warnings.length, 0);
 });

@@ -343,5 +343,5 @@ test('a rebalance is previewed and requested, but never sent to a cluster whose 
   ];
   t.deepEqual([await statuses(), asked], [[400, 400], []]);
   value = '6';
-  t.deepEqual([await statuses(), asked], [[200, 200], new Array(3).fill({ kind: 'rebalance' })]);
+  t.deepEqual([await statuses(), asked], [[200, 200], new Array(2).fill({ kind: 'rebalance' })]);
 });

@@ -23,6 +23,11 @@ async function application(stage: BackupStage, name: string) {
       new Promise<string>((resolve) => connection.send([line.split(' ')], (_, reply) => resolve(`${reply}`)));
     return { connection, say };
   };
+  // The sentinels of a new cluster have yet to learn of each other.
+  for (const host of stage.cluster.names) {
+    const { say } = await connect(host, SIM_SENTINEL_PORT);
+    while (!(await say('SENTINEL SENTINELS sim')).startsWith('*2')) await stage.pause(50);
+  }
   /** The nodes that the sentinels and the maps of all nodes name. */
   const named = async (): Promise<string[]> => {
     const questions = [

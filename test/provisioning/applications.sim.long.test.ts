@@ -1,11 +1,12 @@
 import type { Client } from '@memdb/client';
+import { isBalanced, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { TEST_NODE_KEYS } from '../harness/support/test-keys.js';
-import { operatorOf } from './staged-applications.js';
+import { crowdingApplications, operatorOf } from './staged-applications.js';
 
 const LIMIT = 256 * 1024;
 const SMALL = { memory: LIMIT, databases: 2 };
@@ -123,9 +124,14 @@ staged('both secrets work until a rotation is finished', { nodes: 3 }, async (t,
   t.is((await operator.rotate('shop')).clientUrl, second.clientUrl);
   const db = clientOf(stage, second);
   await old.set('k', 'old');
+  await db.ready();
+  await stage.pause(500);
+  const before = (await operator.show('shop')).oldConnections?.map(({ address }) => address);
+  t.is(before?.length, 3, 'one to each node');
   const finished = operator.finishRotation('shop');
   for (let at = 0; at < 40; at++) t.is(await stage.pause(100).then(() => db.get('k')), 'old');
   t.is((await finished).state, 'active');
+  t.deepEqual((await finished).oldConnections?.map(({ address }) => address).sort(), before?.sort());
   await t.throwsAsync(old.get('k'));
 });
 
@@ -217,5 +223,30 @@ staged(
       await t.throwsAsync(command, {
         message: /^Applications need cluster format 6: .* Change no keys file until then/,
       });
+  },
+);
+
+test.serial(
+  'a whole restore spreads the applications before their data, and brings back one that was overfull',
+  async (t) => {
+    const [from, to] = [1, 6].map((nodes) => new BackupStage(nodes, { awaits: true, nodes, partitions: 16 }));
+    const operator = operatorOf(from);
+    for (const one of crowdingApplications(to.cluster.topology as WireTopology, 2, LIMIT)) {
+      await from.settle(operator.registry.change(one.name, () => one));
+      await from.fill(one.first, 'k', 10, VALUE);
+      for (let at = 0; at < 50; at++) await from.run(0, 'hset', `${one.name}:h${at}`, 'f', VALUE);
+      await from.settle(operator.set(one.name, { memory: '64KiB' }));
+    }
+    await from.backup();
+    let whenWriting = to.cluster.topology as WireTopology;
+    const onWriting = (): void => {
+      whenWriting = to.cluster.topology as WireTopology;
+    };
+    t.like(await to.restore({ target: from.target(), client: await to.admin(), onWriting }), {
+      shortfalls: [],
+      written: 120,
+    });
+    t.deepEqual([whenWriting.applications?.all.length, isBalanced(whenWriting)], [2, true]);
+    t.deepEqual(to.cluster.topology?.applications?.all, from.cluster.topology?.applications?.all);
   },
 );

@@ -1,7 +1,11 @@
 import type { Client } from '@memdb/client';
+import type { WireApplication, WireTopology } from '@memdb/protocol';
+import { partitionOfDatabase } from '../../src/cluster/epochs/application-weights.js';
+import { isReplicaOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { type ApplicationSettings, Applications } from '../../src/provisioning/applications.js';
 import type { BackupStage } from '../backup/backup-stage.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import { roomyApplication } from '../harness/simulator/actors/tenancy.js';
 
 export const operatorOf = ({ cluster, ports }: BackupStage): Applications =>
   new Applications(operatorOptions(cluster, ports, 10_000));
@@ -10,7 +14,7 @@ export const operatorOf = ({ cluster, ports }: BackupStage): Applications =>
 export async function createApplication(
   stage: BackupStage,
   name: string,
-  settings: ApplicationSettings & { readonly databases?: number },
+  settings: ApplicationSettings,
 ): Promise<Client> {
   return applicationClient(stage.cluster, stage.ports, await operatorOf(stage).create(name, settings));
 }
@@ -26,4 +30,15 @@ export function isRefused(write: Promise<unknown>): Promise<boolean> {
     () => false,
     (error) => error.code === 'memory-full' || Promise.reject(error),
   );
+}
+
+/** Applications with one database each, which lie in different partitions of node 1. */
+export function crowdingApplications(topology: WireTopology, count: number, limitBytes: number): WireApplication[] {
+  const byPartition = new Map(
+    Array.from({ length: 200 }, (_, at) => [partitionOfDatabase(topology, 32 + at), 32 + at]),
+  );
+  return [...byPartition]
+    .filter(([partition]) => isReplicaOf(topology, 1, partition))
+    .slice(0, count)
+    .map(([, first]) => ({ ...roomyApplication(`app${first}`, first, 1), limitBytes }));
 }

@@ -30,6 +30,7 @@ function changesOf(was: WireApplication | undefined, is: WireApplication | undef
   if (isRestoring(was)) return ['was restored'];
   return [
     is.limitBytes !== was.limitBytes && `has a ${is.limitBytes > was.limitBytes ? 'higher' : 'lower'} memory limit`,
+    is.count !== was.count && `has ${is.count > was.count ? 'more' : 'fewer'} databases`,
     is.eviction !== was.eviction && `has the eviction policy ${is.eviction}`,
     is.salts.some((salt) => !was.salts.includes(salt)) && 'has a new secret',
     was.salts.some((salt) => !is.salts.includes(salt)) && 'can no longer use its old secret',

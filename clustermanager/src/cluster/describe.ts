@@ -3,13 +3,13 @@ import {
   copysetsOf,
   formatOf,
   formatUuid,
+  hasUnevenApplications,
   isBalanced,
   pendingChangesOf,
   placementOf,
   tightestLimit,
   type WireTopology,
 } from '@memdb/protocol';
-import { hasUnevenApplications } from '@memdb/protocol/internal';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
 import { healthOf, isServing, limitsOf } from './health.js';

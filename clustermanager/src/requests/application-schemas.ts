@@ -7,11 +7,24 @@ const memory = z
   .describe('the most that it may store: "512MiB", or bytes');
 const eviction = z.enum(EVICTION_POLICIES).describe('what its Redis may evict at its limit');
 const warnings = z.array(z.string());
+const oldConnections = z
+  .array(
+    z.object({
+      address: z.string(),
+      node: z.number().int(),
+      protocol: z.string(),
+      clientName: z.string(),
+      idleMs: z.number(),
+    }),
+  )
+  .optional()
+  .describe('during a rotation and at its end: the connections that use the earlier secret');
 const summary = {
   name: z.string(),
   state: z.enum(['active', 'rotating', 'restoring', 'removing']),
   keyPrefix: z.string(),
   databases: z.number().int(),
+  returningDatabases: z.number().int().optional().describe('how many further ones it is giving back'),
   usedBytes: z.number(),
   limitBytes: z.number(),
   limitState: z.enum(['near', 'reached']).optional().describe('from 80 % of the limit on, unless eviction makes room'),
@@ -24,11 +37,23 @@ export const newApplicationBody = strictObjectSchema({
   memory,
   eviction: eviction.optional(),
   databases: z.number().int().optional(),
+  takeOver: z.string().optional().describe('an access key with atomic_from, whose databases and data it gets'),
 });
-export const applicationChangeBody = strictObjectSchema({ memory: memory.optional(), eviction: eviction.optional() });
-export const applicationSchema = z.object({ ...summary, warnings }).openapi('Application');
+export const applicationChangeBody = strictObjectSchema({
+  memory: memory.optional(),
+  eviction: eviction.optional(),
+  databases: z.number().int().optional().describe('those that it gives back must be empty'),
+});
+export const applicationSchema = z.object({ ...summary, warnings, oldConnections }).openapi('Application');
 export const applicationAccessSchema = z
-  .object({ ...summary, warnings, keyId: z.string(), clientUrl: z.string(), redisUrl: z.string().nullable() })
+  .object({
+    ...summary,
+    warnings,
+    oldConnections,
+    keyId: z.string(),
+    clientUrl: z.string(),
+    redisUrl: z.string().nullable(),
+  })
   .openapi('ApplicationAccess');
 export const applicationsSchema = z
   .object({

@@ -3,9 +3,9 @@ import { type Command, Option } from 'commander';
 import { formatBytesCompact } from '../../model/byte-text.js';
 import { findApplication, type RegistryView } from '../../provisioning/application-registry.js';
 import {
-  type ApplicationSettings,
   type Applications,
   type Described,
+  type NewApplicationSettings,
   requireApplication,
   type WithUrls,
   warningsOf,
@@ -16,8 +16,7 @@ import { applicationsAt } from '../cluster/application-access.js';
 import { addDataOptions, type DataOptions, findCluster, withAdmin } from '../cluster/connection.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
 
-interface AppOptions extends DataOptions, ApplicationSettings {
-  readonly databases?: number;
+interface AppOptions extends DataOptions, NewApplicationSettings {
   readonly finish?: true;
   readonly yes?: true;
 }
@@ -47,7 +46,7 @@ export function registerApp(program: Command, context: CliContext): void {
   };
   const memory = (): Option => new Option('--memory <size>', 'the most that it may store, such as 512MiB');
   const eviction = (): Option =>
-    new Option('--eviction <policy>', 'what its Redis may evict at that limit').choices(EVICTION_POLICIES);
+    new Option('--eviction <policy>', 'what its Redis store may evict at that limit').choices(EVICTION_POLICIES);
   add('create <name>', 'make an application, and print its URLs', async (applications, name, options) => {
     const progress = makeProgressPrinter(context);
     await applications.registry.until((view) => {
@@ -59,7 +58,8 @@ export function registerApp(program: Command, context: CliContext): void {
   })
     .addOption(memory().makeOptionMandatory())
     .addOption(eviction())
-    .option('--databases <count>', 'how many databases its Redis has, from 1 to 16 (default: 16)', Number);
+    .option('--databases <count>', 'how many databases its Redis store has, from 1 to 16 (default: 16)', Number)
+    .option('--take-over <key>', 'give it the databases and the data of this access key with atomic_from');
   add('list', 'list the applications', async ({ registry }) => {
     const view = await registry.read();
     const applications = view.newest.all.map((one) => summarizeApplication(one, view.newest));
@@ -68,22 +68,37 @@ export function registerApp(program: Command, context: CliContext): void {
   });
   add('show <name>', 'print the state and the URLs of an application', async (applications, name) => {
     const shown = await applications.show(name);
-    if (!context.report.json) context.report.note(tableOf([shown]));
+    if (!context.report.json)
+      context.report.note(
+        tableOf([shown]) + oldConnectionsText(shown, 'these connections still use the earlier secret'),
+      );
     printUrls(shown, context);
   });
-  add('set <name>', 'change the limit or the eviction', async (applications, name, options) => {
-    const changed = await applications.set(name, options);
-    print(changed, tableOf([changed]), context);
-  })
+  add(
+    'set <name>',
+    'change the limit, the eviction or the number of databases',
+    async (applications, name, options) => {
+      const changed = await applications.set(name, options);
+      print(changed, tableOf([changed]), context);
+    },
+  )
     .addOption(memory())
-    .addOption(eviction());
+    .addOption(eviction())
+    .option(
+      '--databases <count>',
+      'how many databases its Redis store has; those that it gives back must be empty',
+      Number,
+    );
   add('rotate <name>', 'issue a second secret, and print its URLs', async (applications, name, { finish }) => {
-    if (finish)
-      return print(await applications.finishRotation(name), `the earlier secret of ${name} has ended\n`, context);
+    if (finish) {
+      const finished = await applications.finishRotation(name);
+      const closed = oldConnectionsText(finished, 'these connections still used it, and are being closed');
+      return print(finished, `the earlier secret of ${name} has ended\n${closed}`, context);
+    }
     printUrls(await applications.rotate(name), context);
     if (!context.report.json)
       context.report.note(`memdb: once all programs use these, run: memdb app rotate ${name} --finish`);
-  }).option('--finish', 'end the earlier secret');
+  }).option('--finish', 'end the earlier secret, and name the connections that still use it');
   add('remove <name>', 'close the connections of an application, and delete its data', (applications, name, { yes }) =>
     remove(applications, name, yes === true, context),
   ).option('--yes', 'do not ask');
@@ -110,6 +125,19 @@ async function remove(applications: Applications, name: string, yes: boolean, co
     ExitCode.failed,
     `${name} is revoked, but not all of its data is deleted yet; see memdb status`,
   );
+}
+
+function oldConnectionsText({ oldConnections = [] }: Described, heading: string): string {
+  const rows = oldConnections.map(({ address, node, protocol, idleMs, clientName }) => [
+    address,
+    `${node}`,
+    protocol,
+    `${Math.floor(idleMs / 1000)}s`,
+    clientName || '-',
+  ]);
+  return rows.length === 0
+    ? ''
+    : `${heading}:\n${textTable([['address', 'node', 'protocol', 'idle', 'name'], ...rows])}`;
 }
 
 function printUrls(shown: WithUrls, context: CliContext): void {

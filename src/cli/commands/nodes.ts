@@ -1,6 +1,15 @@
 import type { ClusterTopology } from '@memdb/client';
-import { copysetsOf, formatOf, isBalanced, placementOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
-import { hasUnevenApplications, peerCountOf } from '@memdb/protocol/internal';
+import {
+  copysetsOf,
+  formatOf,
+  hasUnevenApplications,
+  isBalanced,
+  placementOf,
+  processOf,
+  serversOf,
+  type WireNode,
+} from '@memdb/protocol';
+import { peerCountOf } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';

@@ -1,5 +1,4 @@
-import { isBalanced, isTakenUp, placementOf } from '@memdb/protocol';
-import { hasUnevenApplications } from '@memdb/protocol/internal';
+import { hasUnevenApplications, isBalanced, isTakenUp, placementOf } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { peakOfRequests } from '../../provisioning/reconfiguration-room.js';
 import { fetchNodeReports } from '../cluster/nodes.js';

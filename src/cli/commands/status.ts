@@ -12,10 +12,11 @@ import {
 } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { databaseName, ownedAs } from '../../model/database-names.js';
+import { withApplications } from '../../provisioning/reconfiguration-room.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { fetchNodeReports, type NodeReports, totalTransferProgress, withApplications } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { absenceAdvice } from '../reconfiguration/absence-advice.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';

@@ -1,7 +1,7 @@
 import { capabilitiesOf, formatOf, placementOf, type WireNode, type WireTopology } from '@memdb/protocol';
 import { UNEVEN_SETTING } from '@memdb/protocol/internal';
 import { DatabaseRange } from '../../model/database-range.js';
-import { capacitiesOf, weightsOf, loadsOf, partitionOfDatabase } from './application-weights.js';
+import { capacitiesOf, loadsOf, partitionOfDatabase, weightsOf } from './application-weights.js';
 import { preferenceListsOf, withSettingValue } from './epoch-roles.js';
 
 type Row = readonly number[];

@@ -3,6 +3,7 @@ import {
   formatOf,
   NO_APPLICATIONS,
   Removal,
+  type WireApplication,
   type WireRequest,
   type WireTopology,
 } from '@memdb/protocol';
@@ -25,10 +26,19 @@ export function applicationRefusal(
   if (steps < 0 || steps > 1) return `the removal of ${name} takes its stages in order`;
   if (next === undefined) return undefined;
   const range = new DatabaseRange(next.first, next.count);
-  if (held !== undefined)
-    return range.equals(new DatabaseRange(held.first, held.count)) ? undefined : `${name} keeps its databases`;
-  const rival = applications.all.find(({ first, count }) => range.overlaps(new DatabaseRange(first, count)));
-  return rival && `the databases of ${name} belong to ${rival.name}`;
+  const rival = applications.all.find((one) => one !== held && range.overlaps(new DatabaseRange(one.first, one.count)));
+  if (rival !== undefined) return `the databases of ${name} belong to ${rival.name}`;
+  const { resizedApplications } = capabilitiesOf(formatOf(topology));
+  const keepsCount = next.count === (held ?? next).count && next.shrinking === undefined;
+  const isAllowed = keepsCount || (resizedApplications && held !== undefined && followsStages(held, next));
+  return isAllowed && next.first === (held ?? next).first ? undefined : `${name} keeps its databases`;
+}
+
+/** Whether no database is checked before it was closed, and none is given back before it was checked. */
+function followsStages({ count, shrinking }: WireApplication, next: WireApplication): boolean {
+  if (next.shrinking === undefined)
+    return next.count >= count || (shrinking?.stage === 'checking' && next.count === shrinking.count);
+  return next.count === count && (next.shrinking.stage === 'closing' || next.shrinking.count === shrinking?.count);
 }
 
 /** The next epoch, with the first of these requests that applies now. */

@@ -2,6 +2,7 @@ import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology }
 import {
   capabilitiesOf,
   formatOf,
+  hasUnevenApplications,
   isRebalancing,
   keepsOneOrder,
   NODES_MAX,
@@ -14,7 +15,7 @@ import {
   siblingsOf,
   withCopiesNoted,
 } from '@memdb/protocol';
-import { hasUnevenApplications, ORDER_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
+import { ORDER_SETTING, PLACEMENT_SETTING, STEPS_SETTING } from '@memdb/protocol/internal';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
 import {
   isConnecting,

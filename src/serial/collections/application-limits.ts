@@ -1,13 +1,13 @@
 import {
   type ApplicationsReport,
   CounterEntryList,
+  hasUnevenApplications,
   isRestoring,
   type LimitReport,
   Opcode,
   Removal,
   type WireTopology,
 } from '@memdb/protocol';
-import { hasUnevenApplications } from '@memdb/protocol/internal';
 import { TIMES_PER_LIFETIME_MAX } from '../../counters/lifetime.js';
 import { showBytes } from '../../model/byte-text.js';
 import { Condition, Effect } from '../../model/change.js';
@@ -26,6 +26,7 @@ import type { ApplicationTally } from '../../storage/index/application-tally.js'
 import type { SerialOperation } from '../operation.js';
 import type { RootKey } from '../spreading/root-keys.js';
 import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
+import { ClosedDatabases } from './closed-databases.js';
 
 export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
   readonly telemetry: Telemetry;
@@ -57,6 +58,7 @@ const APPLICATION_REMOVED: ReplyError = refusal(
 export class ApplicationLimits {
   /** What the trees of its names take. They are shown as a part of its use, but make room for any write. */
   indexBytesOf: (tally: ApplicationTally) => number = () => 0;
+  readonly closed: ClosedDatabases = new ClosedDatabases();
   readonly #options: ApplicationLimitsOptions;
   readonly #usage: ApplicationUsage;
   readonly #namesWithGauges: Set<string> = new Set();
@@ -149,6 +151,7 @@ export class ApplicationLimits {
     const { applications } = this.#options.store;
     const limits = new Map(settings);
     this.#usage.onEpoch(topology);
+    this.closed.onEpoch(topology);
     this.#isUneven = hasUnevenApplications(topology);
     this.#byName = new Map(applications.tallies.map((tally) => [tally.application.name, tally]));
     this.#evicting.clear();

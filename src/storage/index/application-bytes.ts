@@ -88,6 +88,8 @@ export class ApplicationBytes {
       this.#byHashOfName.set(hash, [...(this.#byHashOfName.get(hash) ?? []), tally]);
       return tally;
     });
+    for (const database of this.byDatabase.keys())
+      if (this.#ownersOfDatabases[database] === undefined) this.byDatabase[database] = 0;
   }
 
   recount(): void {

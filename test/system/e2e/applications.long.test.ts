@@ -57,7 +57,10 @@ test('an application is made, used through every door, limited, restored and rem
   await t.notThrowsAsync(get('shop:k'));
   await t.throwsAsync(get('other'), { message: /has no right/ });
 
-  const rotated = (await (await http('POST', '/api/v1/applications/shop/rotate')).json()) as { clientUrl: string };
+  const rotated = (await (await http('POST', '/api/v1/applications/shop/rotate')).json()) as {
+    clientUrl: string;
+    redisUrl: string;
+  };
   for (const one of [token, await logIn(rotated.clientUrl)]) {
     const headers = { Authorization: `Bearer ${one}` };
     const once = { method: 'POST', headers: { ...headers, 'Idempotency-Key': 'http' } };
@@ -76,6 +79,7 @@ test('an application is made, used through every door, limited, restored and rem
   t.regex(await memdb('restore --from backups --app shop'), /^2 keys and 1 counters restored/);
   t.deepEqual([await db.get('k'), await db.atomic().get('k'), await db.counter('c').get()], ['plain', 'atomic', 5n]);
 
+  await redis.client('SETNAME', 'forgotten');
   if (existsSync(executablePath)) {
     const browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
     t.teardown(() => browser.close());
@@ -91,10 +95,25 @@ test('an application is made, used through every door, limited, restored and rem
     await page.getByLabel('Memory').fill('1MiB');
     await page.getByRole('button', { name: 'Create', exact: true }).click();
     t.regex(await page.getByLabel('MEMDB_URL').inputValue(), /keyPrefix=blog:$/);
+    await page.getByLabel('Show shop').click();
+    await page.getByRole('button', { name: 'Show', exact: true }).click();
+    await page.getByRole('cell', { name: 'forgotten' }).waitFor();
   } else t.log(`skipped: ${executablePath} is not installed`);
 
-  await memdb('app remove shop --yes');
+  t.regex(
+    await memdb('app rotate shop --finish'),
+    /has ended\nthese connections still used it.* redis +\d+s +forgotten/s,
+  );
   await closed;
+  const shrunk = await http('PATCH', '/api/v1/applications/shop', undefined, { databases: 1 });
+  t.like(await shrunk.json(), { databases: 1 });
+  t.like(JSON.parse(await memdb('app set shop --databases 1 --json')), { databases: 1, returningDatabases: undefined });
+
+  const last = new Redis(rotated.redisUrl, { retryStrategy: () => null });
+  const removed = new Promise((resolve) => last.on('error', () => {}).on('end', resolve));
+  await t.throwsAsync(last.select(1), { message: /out of range/ });
+  await memdb('app remove shop --yes');
+  await removed;
   t.is(await memdb('keys'), '');
   t.is(await stopDev(dev), 0);
 });

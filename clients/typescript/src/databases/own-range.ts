@@ -28,6 +28,8 @@ export class OwnRange {
     if (this.#range === undefined) return undefined;
     const { first, count } = this.#range;
     if (own < count) return first + own;
+    // An application may have got more databases since. If the question fails, the next such call asks again.
+    this.learn({}).catch(() => {});
     throw badArgument(`this access key has the atomic databases 0 to ${count - 1}, and not ${own}.`);
   }
 

@@ -6,7 +6,7 @@ import { ConfirmDialog } from './confirm-dialog.js';
 const ACTIONS = {
   Create: ['POST', '', 'It gets an access key, the names that begin with its own, and a Redis.'],
   Show: ['GET', '', 'Its URLs contain its secret.'],
-  Change: ['PATCH', '', 'The change applies at once.'],
+  Change: ['PATCH', '', 'Another number of databases makes its Redis clients connect again. Only empty ones can go.'],
   Rotate: ['POST', '/rotate', 'It gets a second secret. Both work until you finish rotating.'],
   'Finish rotating': ['POST', '/rotate/finish', 'Programs that still use the earlier secret lose their connections.'],
   Remove: ['DELETE', '', 'Its connections are closed, and all its data is deleted for good.'],
@@ -27,7 +27,7 @@ export function ApplicationDialog({ verb, application, onDone, onClose }: Applic
   const [fields, setFields] = useState({
     name: '',
     memory: '',
-    databases: '16',
+    databases: application ? '' : '16',
     eviction: `${application?.eviction ?? 'noeviction'}`,
   });
   const { name, memory, databases, eviction } = fields;
@@ -37,7 +37,7 @@ export function ApplicationDialog({ verb, application, onDone, onClose }: Applic
     const body =
       application === undefined
         ? { name: name.trim(), memory, eviction, databases: Number(databases) }
-        : { memory: memory || undefined, eviction };
+        : { memory: memory || undefined, eviction, databases: databases.trim() ? Number(databases) : undefined };
     onDone(await call(method, path, hasSettings ? body : undefined));
   };
   const input = (label: string, field: keyof typeof fields, placeholder: string) => (
@@ -64,7 +64,7 @@ export function ApplicationDialog({ verb, application, onDone, onClose }: Applic
         <div class="application-fields">
           {application ? null : input('Name', 'name', 'shop')}
           {input('Memory', 'memory', application ? 'as it is' : '512MiB')}
-          {application ? null : input('Databases', 'databases', '1 to 16')}
+          {input('Databases', 'databases', application ? 'as it is' : '1 to 16')}
           <label>
             Eviction
             <select

@@ -36,6 +36,12 @@ const COLUMNS: readonly Column<Application>[] = [
   { label: 'Databases', kind: 'number', cell: ({ databases }) => databases },
 ];
 
+const CONNECTION_COLUMNS: readonly Column<NonNullable<ApplicationAccess['oldConnections']>[number]>[] = [
+  { label: 'Address', cell: ({ address }) => address },
+  { label: 'Protocol', cell: ({ protocol }) => protocol },
+  { label: 'Client', cell: ({ clientName }) => clientName },
+];
+
 export function ApplicationsView() {
   const report = useReport<Applications>('/applications', REFRESH_MS);
   const [wish, setWish] = useState<Wish>();
@@ -78,6 +84,17 @@ export function ApplicationsView() {
         />
         {wish && <ApplicationDialog {...wish} onDone={onDone} onClose={() => setWish(undefined)} />}
       </Card>
+      {access?.oldConnections?.length ? (
+        <Card
+          title={`${access.state === 'rotating' ? 'Connections' : 'Closed connections'} with the earlier secret of ${access.name}`}
+        >
+          <DataTable
+            columns={CONNECTION_COLUMNS}
+            rows={access.oldConnections}
+            idOf={({ node, address }) => `${node} ${address}`}
+          />
+        </Card>
+      ) : null}
       {access?.clientUrl === undefined ? null : (
         <Card title={`The URLs of ${access.name}`}>
           <div class="application-fields">

@@ -21,6 +21,8 @@ const STATUSES: ReadonlyMap<unknown, 404 | 409 | 503> = new Map([
   ['not-found', 404],
   ['name-in-use', 409],
   ['no-free-databases', 409],
+  ['database-in-use', 409],
+  ['does-not-fit', 409],
   ['no-root-secret', 409],
   ['not-rotating', 409],
   ['nodes-missing', 503],
@@ -49,7 +51,7 @@ const setRoute = route({
   method: 'patch',
   path: '/applications/{name}',
   operationId: 'setApplication',
-  summary: 'Change its limit or its eviction',
+  summary: 'Change its limit, its eviction or the number of its databases',
   request: { ...common, params: applicationParameter, body: jsonBody(applicationChangeBody) },
   responses: responses(applicationSchema, 'the application'),
 });

@@ -1,4 +1,4 @@
-import { placementOf, type WireTopology } from '@memdb/protocol';
+import { hasUnevenApplications, placementOf, type WireTopology } from '@memdb/protocol';
 import { PLACEMENT_SETTING } from '@memdb/protocol/internal';
 import { withSettingValue } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { Epochs } from '../../../../src/cluster/epochs/epochs.js';
@@ -188,7 +188,9 @@ export class Mover {
   #draw(topology: WireTopology, doomed: string[], going: number): ReconfigurationRequest[] {
     const random = this.#random;
     const rebalance = { kind: 'rebalance' } as const;
-    const mayRebalance = placementOf(topology) !== 'copysets' && refusalOf(topology, rebalance) === undefined;
+    const mayRebalance =
+      (placementOf(topology) !== 'copysets' || hasUnevenApplications(topology)) &&
+      refusalOf(topology, rebalance) === undefined;
     if (mayRebalance && random.chance(0.6)) return [rebalance];
     const members = topology.nodes.filter(({ standing }) => standing === 'member');
     const node = random.pick(members).number;

@@ -12,16 +12,16 @@ export const BARE_CLUSTER: Tenancy = { prefix: '', key: TEST_KEYS.client };
 
 const ROOMY_BYTES: number = 2 ** 30;
 
-function application(name: string, first: number, count: number): WireApplication {
+export function roomyApplication(name: string, first: number, count: number): WireApplication {
   const salts = [testUuid(first)];
   return { name, first, count, limitBytes: ROOMY_BYTES, eviction: 'noeviction', salts, removal: Removal.none };
 }
 
 /** Has the plain keys, serial keys and counters of a load. */
-export const OF_KEYS: WireApplication = application('load', 100, 1);
+export const OF_KEYS: WireApplication = roomyApplication('load', 100, 1);
 /** Has its collections, locks and atomic databases, whose names and numbers are the same in every run. */
-export const OF_COMMANDS: WireApplication = application('redis', 16, 16);
-export const NEIGHBOUR: WireApplication = application('neighbour', 101, 1);
+export const OF_COMMANDS: WireApplication = roomyApplication('redis', 16, 16);
+export const NEIGHBOUR: WireApplication = roomyApplication('neighbour', 101, 1);
 
 export function tenancyOf(owner: WireApplication): Tenancy {
   const [{ id, secret }] = keysOfApplication(TEST_KEYS.apps.secret, owner);

@@ -3,7 +3,7 @@ import { PAGE_KEY_BYTES, PAGE_NAME_BYTES } from '../../../../src/model/page.js';
 import { nameHash, paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../../../../src/model/record.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { BrokenPromises } from './broken-promise.js';
-import { bytesOfKey } from './hashed-key.js';
+import { bytesOfKey, keyOfBytes } from './hashed-key.js';
 
 /**
  * Walks the roots that nodes hold, without the reference counts (docs/design/collections.md#freeing-pages). No page of
@@ -66,7 +66,7 @@ function rootsOf(store: Store): (readonly [key: string, root: string])[] {
   const keys = new Set<string>();
   for (const cursor = store.logCursor(0); cursor.next(); ) {
     const { kind, segment, keyStart, keyLength } = cursor;
-    if (kind === RecordKind.serial) keys.add(`${Buffer.from(segment.bytes.subarray(keyStart, keyStart + keyLength))}`);
+    if (kind === RecordKind.serial) keys.add(keyOfBytes(segment.bytes.subarray(keyStart, keyStart + keyLength)));
   }
   return [...keys].flatMap((key) => {
     const bytes = bytesOfKey(key);

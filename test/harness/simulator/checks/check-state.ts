@@ -16,6 +16,7 @@ import type { Node } from '../../../../src/node/node.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { keyOfBytes } from './hashed-key.js';
 import { type History, orderOf, stampText, valueText, type WriteEvent } from './history.js';
 import type { OwedWatch } from './owed-watch.js';
 import { type HeldVersion, replicasOf } from './replica-versions.js';
@@ -147,7 +148,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
         if (peer === undefined || holds(peer, hash, cursor, evicts || expires)) continue;
         // The record was purged on evidence about the replicas of that time. A later replica may never have had it.
         if (running.some((other) => isPurged(other, hash, cursor))) continue;
-        const key = Buffer.from(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength)).toString();
+        const key = keyOfBytes(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength));
         broken.add(
           `member ${node.number} takes @${cursor.counter}/${cursor.node} (LSN ${cursor.lsn}) for acknowledged by member ${member}, which does not hold it`,
           key,

@@ -14,7 +14,7 @@ export interface HashedKey {
 /** The checks name keys by their UTF-8 text, in which the first byte of a database's prefix is the replacement character. */
 const ROOT_KEY_START = '\ufffddb';
 
-/** The name of the root key of an atomic database below 128. */
+/** The name of the root key of an atomic database. */
 export function rootKeyOf(database: number): string {
   return ROOT_KEY_START + String.fromCharCode(database);
 }
@@ -25,7 +25,12 @@ export function withoutDatabase(key: string): string {
 
 export function bytesOfKey(key: string): Uint8Array {
   if (!key.startsWith(ROOT_KEY_START)) return new Uint8Array(Buffer.from(key));
-  return Uint8Array.of(0xff, ...Buffer.from(key.slice(1)));
+  return Uint8Array.of(0xff, ...Buffer.from(key.slice(1, 4), 'latin1'), ...Buffer.from(key.slice(4)));
+}
+
+export function keyOfBytes(bytes: Uint8Array): string {
+  const text = Buffer.from(bytes).toString();
+  return bytes.length === 4 && text.startsWith(ROOT_KEY_START) ? rootKeyOf(bytes[3]) : text;
 }
 
 /** A cache, since the checks hash the same few keys very often. */

@@ -5,6 +5,7 @@ import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
 import { type ClockErrors, ROUNDING_MS } from './check-expiry.js';
 import { checkRegister, type RegisterOperation } from './check-register.js';
+import { keyOfBytes } from './hashed-key.js';
 import { stampText } from './history.js';
 import { type RegisterOutput, type RegisterRequest, writtenBy } from './register-model.js';
 
@@ -149,7 +150,7 @@ function acceptorLines(cluster: SimCluster, key: string): string[] {
     while (cursor?.next() === true) {
       const { bytes } = cursor.segment;
       const start = cursor.keyStart;
-      if (Buffer.from(bytes.subarray(start, start + cursor.keyLength)).toString() !== key) continue;
+      if (keyOfBytes(bytes.subarray(start, start + cursor.keyLength)) !== key) continue;
       const { accepted, promised, isVote, content, stamp, operations, value } = stateAt(cursor.segment, cursor.offset);
       const ids = listOperations(operations)
         .map(({ id }) => `${id.sequence}/${id.sessionLow % 1000}`)

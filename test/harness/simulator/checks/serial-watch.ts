@@ -20,7 +20,7 @@ import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
-import { bytesOfKey } from './hashed-key.js';
+import { bytesOfKey, keyOfBytes } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ProposalWatch, promiseOf } from './proposal-watch.js';
@@ -261,7 +261,7 @@ export class SerialWatch {
     while (cursor?.next() === true) {
       if (cursor.counter === 0 && cursor.kind !== RecordKind.serial) continue;
       const { bytes } = cursor.segment;
-      if (Buffer.from(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength)).toString() !== key) continue;
+      if (keyOfBytes(bytes.subarray(cursor.keyStart, cursor.keyStart + cursor.keyLength)) !== key) continue;
       const isDurable = store !== undefined && cursor.lsn <= store.durableLsn;
       if (isDurable && orderOf(stateAt(cursor.segment, cursor.offset).stamp, stamp) === 0) return true;
     }

@@ -13,6 +13,7 @@ import { isQuorum, quorumOf } from '../../../../src/cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../../../../src/cluster/epochs/replica-sets.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { keyOfBytes } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import { isRedisKey } from './redis-history.js';
 
@@ -21,7 +22,7 @@ export const COUNTER = 'counter ';
 
 /** Keeps a counter apart from a key of the same name. */
 export function nameOf(namespace: number, key: Uint8Array): string {
-  const name = Buffer.from(key).toString();
+  const name = keyOfBytes(key);
   return namespace === Namespace.key ? name : `${COUNTER}${name}`;
 }
 

@@ -13,6 +13,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   counters: 6,
   'ending-counters': 8,
   limiters: 6,
+  lenders: 4,
   moves: 6,
   ordered: 10,
   watch: 4,

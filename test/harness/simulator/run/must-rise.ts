@@ -76,6 +76,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   limiters: ['adds_admitted', 'adds_refused', 'adds_admitted_at_limit'],
   'ending-counters': ['counters_deleted', 'audit_purged_total'],
   applications: ['application_writes', 'applications_removed'],
+  lenders: ['databases_given_back', 'databases_reopened'],
   'watched-database': ['database_events'],
   'tiny-databases': ['deletions_read', 'serial_roundless_reads_total'],
   'large-rounds': ['large_writes_judged'],

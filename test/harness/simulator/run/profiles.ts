@@ -17,6 +17,7 @@ import { ReadKeys } from '../actors/atomic/read-keys.js';
 import { SharedConnections } from '../actors/atomic/shared-connections.js';
 import { TinyDatabases } from '../actors/atomic/tiny-databases.js';
 import { EndingCounters } from '../actors/client/ending-counters.js';
+import { Lenders } from '../actors/client/lenders.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
 import { LibraryTransactions } from '../actors/client/library-transactions.js';
 import { Limiters } from '../actors/client/limiters.js';
@@ -376,6 +377,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     const { purgePace, partitions } = shortLived(profile, random);
     return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_APPLICATIONS, staysOutside: true };
   },
+  /** Applications that give databases back while they write. */
+  lenders: (random) => ({ ...withIncidents(Lenders, random), formatMin: FORMAT_HIGHEST }),
   /** Watches of the client library on an atomic database. */
   'watched-database': (random) => withIncidents(WatchedDatabase, random),
   /** Reads and scans of an atomic database whose keys come and go. */

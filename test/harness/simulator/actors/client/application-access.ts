@@ -1,6 +1,7 @@
-import { type Client, type ClientOptions, createClient } from '@memdb/client';
+import { type Client, type ClientOptions, createClient, MemDbError } from '@memdb/client';
 import { parseUrl } from '@memdb/protocol';
 import type { ApplicationsOptions, WithUrls } from '../../../../../src/provisioning/applications.js';
+import { CliError } from '../../../../../src/terminal/cli-error.js';
 import { TEST_KEYS } from '../../../support/test-keys.js';
 import type { SimCluster } from '../../world/sim-cluster.js';
 import { SIM_PORT } from '../../world/sim-cluster.js';
@@ -36,4 +37,11 @@ export function applicationClient(
 ): Client {
   const { keyId: id, secret, keyPrefix = '' } = parseUrl(clientUrl);
   return createClient({ ports, seeds: seedsOf(cluster), key: { id, secret }, keyPrefix, ...options });
+}
+
+/** The result of a call; undefined if it is refused or fails. */
+export function tried<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((error) =>
+    error instanceof MemDbError || error instanceof CliError ? undefined : Promise.reject(error),
+  );
 }

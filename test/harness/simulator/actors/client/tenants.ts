@@ -1,12 +1,11 @@
-import { type Client, MemDbError } from '@memdb/client';
+import type { Client } from '@memdb/client';
 import type { Node } from '../../../../../src/node/node.js';
 import { findApplication } from '../../../../../src/provisioning/application-registry.js';
 import { Applications, type WithUrls } from '../../../../../src/provisioning/applications.js';
-import { CliError } from '../../../../../src/terminal/cli-error.js';
 import type { WorkloadContext } from '../../run/workload.js';
 import type { SimPorts } from '../../world/sim-world.js';
 import { Incidents } from '../collections/incidents.js';
-import { applicationClient, operatorOptions } from './application-access.js';
+import { applicationClient, operatorOptions, tried } from './application-access.js';
 
 const SETTINGS = { memory: 64 * 1024, databases: 2 };
 const REMOVAL_MS = 300_000;
@@ -16,13 +15,6 @@ const KEYS = 30;
 /** `Tenants` judges these keys itself. */
 export function isTenantKey(key: string): boolean {
   return /^shop2?:k\d+$/.test(key);
-}
-
-/** The result of a call; undefined if it is refused or fails. */
-function tried<Result>(call: Promise<Result>): Promise<Result | undefined> {
-  return call.catch((error) =>
-    error instanceof MemDbError || error instanceof CliError ? undefined : Promise.reject(error),
-  );
 }
 
 /**

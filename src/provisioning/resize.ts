@@ -1,0 +1,40 @@
+import { capabilitiesOf, MemDbError, type WireApplication } from '@memdb/protocol';
+import { openCountOf, withoutShrinking } from '@memdb/protocol/internal';
+import { DatabaseRange } from '../model/database-range.js';
+import { CliError, ExitCode } from '../terminal/cli-error.js';
+import type { RegistryOptions, RegistryView } from './application-registry.js';
+import { databasesWithKeys, isFreeRange } from './free-place.js';
+
+/** The application on its way to `count` databases. Throws `CliError` if it cannot get there. */
+export async function resized(
+  held: WireApplication,
+  count: number,
+  view: RegistryView,
+  options: RegistryOptions,
+): Promise<WireApplication> {
+  const { name, first } = held;
+  if (count === openCountOf(held)) return held;
+  if (!capabilitiesOf(view.format).resizedApplications)
+    throw new MemDbError(
+      'not-supported',
+      'Changing the databases of an application needs cluster format 7: upgrade all nodes (memdb nodes), and leave cluster.format at "auto".',
+    );
+  if (count >= held.count) {
+    const gained = new DatabaseRange(first + held.count, count - held.count);
+    if (await isFreeRange(gained, view, options)) return { ...withoutShrinking(held), count };
+    const message = `${name} cannot have ${count} databases, since those that follow its ${held.count} are not free. Create a larger application, and copy the data with memdb export and memdb import`;
+    throw new CliError('no-free-databases', ExitCode.failed, message);
+  }
+  const returned = new DatabaseRange(first + count, held.count - count);
+  if ([...view.byNode.values()].some(({ granted }) => granted.databases.some((one) => returned.has(one))))
+    throw keepsDatabases(name, 'an access key in the keys file has them too. Remove that first');
+  const used = (await databasesWithKeys(returned, options)).map((database) => database - first);
+  if (used.length === 0) return { ...held, shrinking: { count, stage: 'closing' } };
+  const least = Math.max(...used) + 1;
+  const instead = least < held.count ? `, or keep ${least} databases` : '';
+  throw keepsDatabases(name, `its Redis store has keys in database ${used.join(' and ')}. Delete them${instead}`);
+}
+
+export function keepsDatabases(name: string, why: string): CliError {
+  return new CliError('database-in-use', ExitCode.failed, `${name} keeps its databases, because ${why}`);
+}

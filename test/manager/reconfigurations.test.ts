@@ -1,0 +1,77 @@
+import type { WireTopology } from '@memdb/protocol';
+import test from 'ava';
+import { partitionOfDatabase } from '../../src/cluster/epochs/application-weights.js';
+import { isReplicaOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { withEvennessNoted } from '../../src/cluster/epochs/even-applications.js';
+import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
+import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
+import { roomRefusalOfRequest } from '../../src/provisioning/reconfiguration-room.js';
+import { type ManagerApp, managerApp } from '../harness/support/manager-app.js';
+import { testUuid } from '../harness/support/test-keys.js';
+import { crowdingApplications } from '../provisioning/staged-applications.js';
+
+function founded(replicationFactor: number, format = 7): WireTopology {
+  const records = [1, 2, 3].map((at) => ({
+    uuid: testUuid(at),
+    address: `h${at}:1`,
+    http: '',
+    zone: '',
+    host: `h${at}`,
+    weight: 1,
+  }));
+  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 64, replicationFactor }, 5, format);
+}
+
+/** Its nodes use 700 of their 1000 bytes, and each application has 340. */
+function managerOf(topology: WireTopology, asked: object[] = []): ManagerApp {
+  const { applications, ...ofClients } = topology;
+  const app = managerApp({
+    admin: { topology: async () => ofClients, change: async (one: object) => asked.push(one) },
+  });
+  const { options, watcher } = app.context;
+  Object.assign(options, { roomRefusal: roomRefusalOfRequest });
+  Object.assign(watcher, { topology: ofClients });
+  for (const node of watcher.nodes) {
+    const atomicDatabases = applications?.all
+      .filter(({ first }) => isReplicaOf(topology, node.number, partitionOfDatabase(topology, first)))
+      .map(({ first }) => ({ database: first, keys: 1, bytes: 340, version: 1 }));
+    const limits = [{ name: 'max_memory', unit: 'bytes', used: 700, max: 1000 }];
+    Object.assign(node, {
+      status: { storage: { keys: 1, accountedBytes: 700 }, limits, applications, atomicDatabases },
+    });
+  }
+  return app;
+}
+
+function crowded(): WireTopology {
+  const topology = founded(1);
+  return withEvennessNoted({ ...topology, applications: { revision: 1, all: crowdingApplications(topology, 2, 400) } });
+}
+
+test('the manager refuses a leave, removal or rebalance that would fill a node, unless it is told to go on', async (t) => {
+  for (const [method, path, topology] of [
+    ['POST', '/nodes/3/leave', founded(2)],
+    ['DELETE', '/nodes/3', founded(2)],
+    ['POST', '/nodes/3/remove', founded(2)],
+    ['POST', '/topology/rebalance', crowded()],
+  ] as const) {
+    const asked: object[] = [];
+    const app = managerOf(topology, asked);
+    if (path.endsWith('remove')) Object.assign(app.context.watcher.nodes[2], { state: 'dead' });
+    const refused = await app.call(method, path);
+    t.regex(await refused.text(), /would need about 10\d % of storage.max_memory.*skipSizeCheck=true/, path);
+    t.deepEqual([refused.status, asked], [409, []]);
+    t.deepEqual([(await app.call(method, `${path}?skipSizeCheck=true`)).status, asked.length], [200, 1]);
+  }
+  t.is((await managerOf(founded(3)).call('POST', '/nodes/3/leave')).status, 200);
+});
+
+test('the ring says what a rebalance would mend', async (t) => {
+  for (const [topology, rebalance] of [
+    [founded(3), null],
+    [withFormatVersion(founded(3, 5), 7), 'copysets'],
+    [withFormatVersion(founded(3, 6), 7), 'order'],
+    [crowded(), 'applications'],
+  ] as const)
+    t.like(await (await managerOf(topology).call('GET', '/ring')).json(), { rebalance });
+});
