@@ -48,6 +48,8 @@ export interface CounterEntry {
   readonly kind: 'counter';
   readonly name: Uint8Array;
   readonly value: bigint;
+  /** Set for a line of a file that is marked so. */
+  readonly isOfMainStore?: true;
   readonly expiresAtMs?: number;
 }
 
@@ -103,7 +105,8 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   const store = fields.get('store')?.trim().toLowerCase() || undefined;
   if (store !== undefined && store !== 'main' && store !== 'redis') return 'its store is neither main nor redis';
   if (store === 'redis' && field.startsWith('counter')) return 'a counter belongs to the main store';
-  const address: KeyAddress = { ...addressIn(database, name), ...(store === 'main' && { isOfMainStore: true }) };
+  const mark = store === 'main' && { isOfMainStore: true as const };
+  const address: KeyAddress = { ...addressIn(database, name), ...mark };
   if (store === 'main' && placeOf(address).database !== 0) return 'the main store has no databases';
   if (PART_FIELD_NAMES.some((one) => fields.has(one))) {
     if (field.startsWith('counter') || fields.has('value') || fields.has('valuebase64'))
@@ -123,7 +126,7 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
     const value = digits === undefined ? undefined : BigInt(digits);
     const fits = value !== undefined && BigInt.asIntN(64, value) === value;
     return fits
-      ? { kind: 'counter', name, value, ...(expiresAtMs && { expiresAtMs }) }
+      ? { kind: 'counter', name, value, ...mark, ...(expiresAtMs && { expiresAtMs }) }
       : 'the value of a counter is a whole number of 64 bits, such as 42';
   }
   const value = bytesOfField(fields, 'value');

@@ -19,14 +19,16 @@ export class Selection {
   readonly source: number | undefined;
   readonly prefix: Buffer;
   readonly range: DatabaseRange;
+  readonly application: string | undefined;
   readonly #options: SelectionOptions;
   readonly #database: number | undefined;
   readonly #offset: number;
   /** Whether each entry of a file stays where it is. */
   readonly #movesNothing: boolean;
-  readonly #application: string | undefined;
   /** Without an application: whether the first key for database 0 was of a main store. */
   #isZeroOfMainStore: boolean | undefined;
+  /** Whether the source has shown a line that is marked as one of a main store. */
+  #hasMainStore = false;
   /** With `--database`, the source's database whose keys came first. */
   #first: number | undefined;
   readonly #targets: Set<number>;
@@ -36,7 +38,7 @@ export class Selection {
   /** Throws CliError if the one database has no place. */
   constructor(options: SelectionOptions, range: DatabaseRange = DatabaseRange.ALL, application?: string) {
     const { source, database, atomic, prefix = '' } = options;
-    this.#application = application;
+    this.application = application;
     this.#movesNothing = database === undefined && atomic !== true && range.isAll;
     this.#options = options;
     this.range = range;
@@ -69,6 +71,20 @@ export class Selection {
     return [...this.#targets].sort((one, other) => one - other);
   }
 
+  /** The store of the application that a mirror leaves alone, since the source may be an export of only the other. */
+  get sparedStore(): 'main' | 'redis' | undefined {
+    if (this.application === undefined || !this.hasAllDatabases) return undefined;
+    if (!this.#hasMainStore) return 'main';
+    return this.#seen.size === 0 ? 'redis' : undefined;
+  }
+
+  /** The targets from which a mirror removes keys, once the source has been read. */
+  get mirrored(): readonly number[] {
+    if (this.application === undefined || !this.hasAllDatabases) return this.targets;
+    const spared = this.sparedStore;
+    return [...(spared === 'main' ? [] : [0]), ...(spared === 'redis' ? [] : this.range.databases)];
+  }
+
   /** Undefined for a database that is not read. */
   targetOf(database: number): number | undefined {
     return this.source === undefined || this.source === database
@@ -79,7 +95,7 @@ export class Selection {
   /** Like `targetOf`, for a database that is read. Throws CliError if MemDB has no such number. */
   requireTarget(database: number): number {
     const advice = ', so those keys have no place: name one with --database';
-    const target = requireDatabase(this.range, this.#database ?? database + this.#offset, advice, this.#application);
+    const target = requireDatabase(this.range, this.#database ?? database + this.#offset, advice, this.application);
     this.#targets.add(target);
     return target;
   }
@@ -116,6 +132,7 @@ export class Selection {
   async *select(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<EntryOrRejection, void, undefined> {
     for await (const line of lines) {
       const entry = 'entry' in line ? line.entry : undefined;
+      if (entry?.kind !== 'library' && entry?.isOfMainStore) this.#hasMainStore = true;
       if (entry?.kind === 'key' || entry?.kind === 'collection') {
         const address = this.#addressOfLine(entry);
         if (typeof address === 'string') yield { place: line.place, reason: address };
@@ -141,7 +158,7 @@ export class Selection {
     if (this.source !== undefined || !this.hasName(name)) return undefined;
     if (this.#database !== undefined)
       return 'its key is of a main store, and --database takes the keys of one database: choose that with --from-database, or leave out --database';
-    if (this.#application === undefined && !this.range.isAll)
+    if (this.application === undefined && !this.range.isAll)
       return 'its key is of a main store, and this access key has none: use --app NAME';
     this.includeMainStore();
     return { key: name };

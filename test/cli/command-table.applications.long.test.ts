@@ -248,6 +248,19 @@ seeded('unmarked lines go to the Redis store, and a format that holds one store 
   );
 });
 
+seeded('a mirror of one store leaves the other alone', async (t) => {
+  const mirror = async (options: string): Promise<string> =>
+    errors(`import ${await exported(`--app shop ${options}`)} --app shop --mirror --yes`);
+  t.regex(await mirror('--store redis'), /shop's main store keeps its keys/);
+  t.regex(await mirror('--store main'), /shop's Redis store keeps its keys/);
+  await db.set('stale', '1');
+  t.like(await json(`import ${seed} --app shop --mirror --yes --prefix stale`), { removed: 1 });
+  await run(`compare ${seed} --app shop`);
+  // This file has only a counter.
+  await mirror('--store main --prefix visits');
+  t.deepEqual([await db.get('t:string'), await db.atomic(1).get('t:string')], [undefined, 'redis']);
+});
+
 seeded('a flush through Sentinel and TLS is named in log, metrics and backups, and undone by that name', async (t) => {
   const from = `--from ${site.directory}/backups`;
   await run(`backup --to ${site.directory}/backups`);

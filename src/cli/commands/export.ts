@@ -142,7 +142,8 @@ async function printJsonLines(
     isAll ? await librariesOf(context, reading, onIncomplete) : [],
     onIncomplete,
   )) {
-    const document = entryToJson(entry, reading.range);
+    // A file of nothing but counters must also tell a mirror which store it is of.
+    const document = { ...(options.store === 'main' && { store: 'main' }), ...entryToJson(entry, reading.range) };
     report.listItem(document, `${JSON.stringify(document)}\n`);
     if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
   }

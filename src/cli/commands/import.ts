@@ -13,7 +13,6 @@ import { ImportRoom } from '../../migrate/target/import-room.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
-import { hasKeys } from '../cluster/other-places.js';
 import { Place } from '../cluster/place.js';
 import { callOfCluster } from '../cluster/server-call.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
@@ -123,10 +122,12 @@ export function registerImport(program: Command, context: CliContext): void {
         };
         const lines = redis === undefined ? entriesOfFile(selection, beforeRdb) : entriesOf(redis);
         await copy(context, client, lines, selection, room, omissions, options);
-        const isSpared =
-          options.mirror && place.isMainStore && selection.hasAllDatabases && !selection.targets.includes(0);
-        if (isSpared && (await hasKeys(place, options.prefix)))
-          report.note(`memdb: ${place.text} keeps its keys, since the source has no key of a main store`);
+        const spared = options.mirror && selection.sparedStore;
+        const [store, databases] = spared === 'main' ? ['main store', [0]] : ['Redis store', place.range.databases];
+        if (spared && (await hasChosenKeys(client, selection, timeoutMs, databases)))
+          report.note(
+            `memdb: ${place.application}'s ${store} keeps its keys, since the source has no key of a ${store}`,
+          );
       });
     },
   );
@@ -153,15 +154,20 @@ function mirrorQuestion({ targets, prefix, hasAllDatabases }: Selection, app: st
       : `the databases ${targets[0]} to ${targets.at(-1)}, and any other that the source has,`;
   const keys = prefix.length === 0 ? 'every key' : `every key that begins with ${JSON.stringify(`${prefix}`)}`;
   const stores = hasAllDatabases
-    ? `${app}'s Redis store, and from its main store if the source has one,`
+    ? `${app}'s main store and Redis store, or from the one that the source holds,`
     : `${databases} of ${app}'s Redis store`;
   return `Remove from ${app === undefined ? databases : stores} ${keys} that the source does not have?`;
 }
 
 /** False also if a restricted key may not look. */
-async function hasChosenKeys(client: Client, selection: Selection, timeoutMs: number): Promise<boolean> {
+async function hasChosenKeys(
+  client: Client,
+  selection: Selection,
+  timeoutMs: number,
+  databases?: readonly number[],
+): Promise<boolean> {
   try {
-    for await (const _ of scanSelection(client, selection, timeoutMs)) return true;
+    for await (const _ of scanSelection(client, selection, timeoutMs, databases)) return true;
   } catch (error) {
     const cause = error instanceof CliError ? error.cause : error;
     if (!(cause instanceof MemDbError && cause.code === 'not-permitted')) throw error;

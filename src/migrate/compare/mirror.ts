@@ -70,7 +70,7 @@ export class Mirror {
 
   async *#others(selection: Selection): AsyncGenerator<KeyAddress, void, undefined> {
     const { client, timeoutMs } = this.#options;
-    for await (const address of scanSelection(client, selection, timeoutMs))
+    for await (const address of scanSelection(client, selection, timeoutMs, selection.mirrored))
       if (this.#seen.get(idOf(address)) === undefined) yield address;
   }
 }

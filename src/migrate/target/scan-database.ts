@@ -21,8 +21,9 @@ export async function* scanSelection(
   client: Client,
   selection: Selection,
   timeoutMs: number,
+  targets: readonly number[] = selection.targets,
 ): AsyncGenerator<KeyAddress, void, undefined> {
-  const { targets, prefix } = selection;
+  const { prefix } = selection;
   // A scan of any of these databases visits the keys of all, so one scan serves them together.
   const together = targets.length === 1 ? [] : targets.filter((database) => !isAtomicDatabase(database));
   for await (const key of together.length === 0 ? [] : client.keysBytes({ timeoutMs })) {
