@@ -261,6 +261,18 @@ seeded('a mirror of one store leaves the other alone', async (t) => {
   t.deepEqual([await db.get('t:string'), await db.atomic(1).get('t:string')], [undefined, 'redis']);
 });
 
+seeded('a held lock is not copied, compared or removed by a mirror', async (t) => {
+  const earlier = await exported('--app shop');
+  await using _held = await db.lock('job', { leaseMs: 600_000 });
+  await run(`compare ${earlier} --app shop`);
+  t.like(await json(`import ${earlier} --app shop --mirror --yes`), { removed: 0 });
+  await run('lock job --app shop --try -- true', 3);
+  await db.set('job-data', '{"holder":"Ada","nonce":"1","leaseMs":5}');
+  const printed = await run('export --app shop --prefix job');
+  t.regex(printed.errors, /1 lock left out/);
+  t.is(JSON.parse(printed.text).key, 'job-data');
+});
+
 seeded('a flush through Sentinel and TLS is named in log, metrics and backups, and undone by that name', async (t) => {
   const from = `--from ${site.directory}/backups`;
   await run(`backup --to ${site.directory}/backups`);

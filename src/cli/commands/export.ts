@@ -8,6 +8,7 @@ import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../..
 import { featuresOf } from '../../migrate/known-commands.js';
 import { listLibraries } from '../../migrate/libraries.js';
 import { countWithNoun } from '../../migrate/omissions.js';
+import { isHeldLock } from '../../migrate/target/held-locks.js';
 import { CollectionError } from '../../migrate/target/key-commands.js';
 import { readInOrder } from '../../migrate/target/read-in-order.js';
 import { type ReadOptions, readString } from '../../migrate/target/read-key.js';
@@ -135,18 +136,24 @@ async function printJsonLines(
   const { io, report } = context;
   const isAll = options.database === undefined && options.prefix === undefined && options.store !== 'main';
   report.beginList('entries');
-  let count = 0;
+  let [count, locks] = [0, 0];
   for await (const entry of entriesOf(
     reading,
     options,
     isAll ? await librariesOf(context, reading, onIncomplete) : [],
     onIncomplete,
   )) {
+    if (!reading.range.isAll && entry.kind === 'key' && isHeldLock(entry)) {
+      locks++;
+      continue;
+    }
     // A file of nothing but counters must also tell a mirror which store it is of.
     const document = { ...(options.store === 'main' && { store: 'main' }), ...entryToJson(entry, reading.range) };
     report.listItem(document, `${JSON.stringify(document)}\n`);
     if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
   }
+  if (locks > 0)
+    report.note(`memdb: ${countWithNoun(locks, 'lock')} left out, since a lock belongs to the program that holds it`);
   report.endList({ count, complete: context.exitCode === ExitCode.done });
 }
 

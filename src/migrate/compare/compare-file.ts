@@ -3,9 +3,9 @@ import { byteText, type CounterParts, textBytes } from '@memdb/protocol';
 import { showValue } from '../../terminal/value-text.js';
 import { sides } from '../codecs/differences.js';
 import type { EntryOrRejection } from '../entry.js';
-import { addressOfId, idOf } from '../key-address.js';
+import { addressOfId, idOf, type KeyAddress } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
-import { scanSelection } from '../target/scan-database.js';
+import { surplusKeys } from '../target/held-locks.js';
 import { counterParts } from '../target/set-counter.js';
 import { besideStored, keyEntryOf } from '../target/whole-keys.js';
 import { addressOfLine, type CompareOptions, compareLibrary, differenceOfLine } from './compare-keys.js';
@@ -20,7 +20,7 @@ const EQUAL = '';
  * once. Returns the number of keys.
  */
 export async function compareFile(options: FileOptions, lines: AsyncIterable<EntryOrRejection>): Promise<number> {
-  const { client, selection, timeoutMs, nowMs, onDifference } = options;
+  const { selection, nowMs, onDifference } = options;
   // Of several lines for one key the last counts, so differences are reported at the end.
   const differences = new KeyMap<string>();
   const counters = new Map<string, CounterParts>();
@@ -40,8 +40,9 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
   }
   for (const [id, difference] of differences)
     if (difference !== EQUAL) onDifference(addressOfId(id), difference, false);
-  for await (const address of scanSelection(client, selection, timeoutMs))
-    if (differences.get(idOf(address)) === undefined) onDifference(address, 'only in MemDB', false);
+  const isInSource = (address: KeyAddress): boolean => differences.get(idOf(address)) !== undefined;
+  for await (const address of surplusKeys(options, selection, selection.targets, isInSource))
+    onDifference(address, 'only in MemDB', false);
   await compareCounters(options, counters);
   return differences.size;
 }

@@ -5,9 +5,9 @@ import { idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import type { Selection } from '../selection.js';
 import { withRetries } from '../target/attempt.js';
+import { surplusKeys } from '../target/held-locks.js';
 import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-key.js';
-import { scanSelection } from '../target/scan-database.js';
 import { besideStored, keyEntryOf } from '../target/whole-keys.js';
 import { differenceOf, hasSameDeliveries } from './key-difference.js';
 
@@ -58,7 +58,8 @@ export class Mirror {
       await withRetries(() => deleteKeys(client, database, names, { timeoutMs }));
       removed += names.splice(0).length;
     };
-    for await (const address of this.#others(selection)) {
+    const isInSource = (address: KeyAddress): boolean => this.#seen.get(idOf(address)) !== undefined;
+    for await (const address of surplusKeys(this.#options, selection, selection.mirrored, isInSource)) {
       const { database, name } = placeOf(address);
       const names = waiting.get(database) ?? [];
       waiting.set(database, names);
@@ -66,11 +67,5 @@ export class Mirror {
     }
     for (const [database, names] of waiting) await remove(database, names);
     return removed;
-  }
-
-  async *#others(selection: Selection): AsyncGenerator<KeyAddress, void, undefined> {
-    const { client, timeoutMs } = this.#options;
-    for await (const address of scanSelection(client, selection, timeoutMs, selection.mirrored))
-      if (this.#seen.get(idOf(address)) === undefined) yield address;
   }
 }

@@ -1,0 +1,37 @@
+import { decodeLockLine, isTicketId } from '@memdb/protocol';
+import type { KeyAddress } from '../key-address.js';
+import type { Selection } from '../selection.js';
+import { CollectionError } from './key-commands.js';
+import type { ReadKey, ReadOptions } from './read-key.js';
+import { scanSelection } from './scan-database.js';
+import { openKeys } from './whole-keys.js';
+
+/**
+ * Whether a key of an application is a lock. That belongs to a running program, and is no data: a copy would block the
+ * programs of another application, and a removal would let two of them hold it.
+ */
+export function isHeldLock(found: ReadKey | CollectionError): boolean {
+  if (found instanceof CollectionError || found?.kind !== 'key' || found.database !== undefined) return false;
+  const { buffer, byteOffset, length } = found.value;
+  // The search is much quicker than parsing each value.
+  return (
+    Buffer.from(buffer, byteOffset, length).includes('"leaseMs"') && isTicketId(decodeLockLine(found.value)?.[0].holder)
+  );
+}
+
+/** The chosen keys of these databases that a source lacks, without the locks of an application. */
+export async function* surplusKeys(
+  options: ReadOptions,
+  selection: Selection,
+  databases: readonly number[],
+  isInSource: (address: KeyAddress) => boolean,
+): AsyncGenerator<KeyAddress, void, undefined> {
+  async function* keysOf(some: readonly number[]): AsyncGenerator<KeyAddress, void, undefined> {
+    for await (const address of scanSelection(options.client, selection, options.timeoutMs, some))
+      if (!isInSource(address)) yield address;
+  }
+  if (selection.application === undefined || !databases.includes(0)) return yield* keysOf(databases);
+  for await (const [address, found] of openKeys(options, keysOf([0])))
+    if (found !== undefined && !isHeldLock(found)) yield address;
+  yield* keysOf(databases.filter((database) => database !== 0));
+}
