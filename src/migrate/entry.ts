@@ -101,12 +101,15 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   const database = parseDatabaseNumber(fields.get('database')?.trim() || '0');
   if (database === undefined) return `its database is not ${DATABASE_ADVICE}`;
   if (database !== 0 && field.startsWith('counter')) return 'a counter belongs to no database';
-  if (name.length === 0 && database === 0) return `its ${field} is empty`;
   const store = fields.get('store')?.trim().toLowerCase() || undefined;
   if (store !== undefined && store !== 'main' && store !== 'redis') return 'its store is neither main nor redis';
   if (store === 'redis' && field.startsWith('counter')) return 'a counter belongs to the main store';
+  // Database 0 of a Redis store is atomic, so it can have names that the cluster's database 0 cannot.
+  const isLiteral = fields.has('database') && store !== 'main' && !field.startsWith('counter');
+  if (name.length === 0 && database === 0 && !isLiteral) return `its ${field} is empty`;
+  const isAtomicName = isLiteral && database === 0 && (name.length === 0 || placeOf({ key: name }).database !== 0);
   const mark = store === 'main' && { isOfMainStore: true as const };
-  const address: KeyAddress = { ...addressIn(database, name), ...mark };
+  const address: KeyAddress = { ...addressIn(database, name), ...(isAtomicName && { database }), ...mark };
   if (store === 'main' && placeOf(address).database !== 0) return 'the main store has no databases';
   if (PART_FIELD_NAMES.some((one) => fields.has(one))) {
     if (field.startsWith('counter') || fields.has('value') || fields.has('valuebase64'))

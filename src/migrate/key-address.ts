@@ -7,7 +7,10 @@ import { CliError, ExitCode } from '../terminal/cli-error.js';
 /** Where a key is. */
 export interface KeyAddress {
   readonly key: Uint8Array;
-  /** The atomic database that has the key. Undefined for the others, whose number is a prefix of `key`. */
+  /**
+   * The atomic database that has the key. Undefined for the others, whose number is a prefix of `key`. It can be 0 in a
+   * line of a file, until `Selection` has placed that.
+   */
   readonly database?: number | undefined;
   /** Set for a line of a file that is marked as a key of an application's main store. */
   readonly isOfMainStore?: true;

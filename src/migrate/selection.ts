@@ -136,7 +136,7 @@ export class Selection {
       if (entry?.kind === 'key' || entry?.kind === 'collection') {
         const address = this.#addressOfLine(entry);
         if (typeof address === 'string') yield { place: line.place, reason: address };
-        else if (address !== undefined && this.#movesNothing) yield line;
+        else if (address !== undefined && this.#movesNothing && entry.database !== 0) yield line;
         else if (address !== undefined)
           yield { place: line.place, entry: { ...entry, database: undefined, ...address } };
       } else if (entry?.kind !== 'counter' || (this.source === undefined && this.hasName(entry.name))) yield line;
@@ -149,6 +149,7 @@ export class Selection {
     const isOfMainStore = entry.isOfMainStore === true;
     const address = isOfMainStore ? this.#addressInMainStore(name) : this.addressOf(database, name);
     if (typeof address !== 'object' || placeOf(address).database !== 0) return address;
+    if (name.length === 0) return 'its key is empty';
     this.#isZeroOfMainStore ??= isOfMainStore;
     if (this.#isZeroOfMainStore === isOfMainStore) return address;
     return 'the keys of a main store and of a Redis store would meet in database 0: keep them apart with --app NAME, or with --atomic';

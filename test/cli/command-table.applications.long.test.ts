@@ -273,6 +273,26 @@ seeded('a held lock is not copied, compared or removed by a mirror', async (t) =
   t.is(JSON.parse(printed.text).key, 'job-data');
 });
 
+seeded('odd names stay in their database, and one that cannot be read does not end an export', async (t) => {
+  // In the cluster's database 0 these bytes would name the key x of database 1.
+  const name = Buffer.from('\xffdb\x01x', 'latin1');
+  await db.atomic(0).set(name, 'binary');
+  await run('redis SET  empty --app shop');
+  await run('set shop: unreachable');
+  const printed = await run('export --app shop', 1);
+  await run('delete shop:');
+  t.regex(printed.errors, /key "": its whole name is the prefix/);
+  await run('redis FLUSHDB --app shop');
+  const file = site.write('odd.jsonl', printed.bytes);
+  t.like(await json(`import ${file} --app shop`), { keys: 16, counters: 1 });
+  t.deepEqual([await db.atomic(0).get(name), await text('redis GET  --app shop')], ['binary', 'empty\n']);
+  await run(`compare ${file} --app shop`);
+  t.regex(
+    await errors(`import ${site.write('a.jsonl', '{"database":0,"key":"","value":"1"}')}`, 1),
+    /its key is empty/,
+  );
+});
+
 seeded('a flush through Sentinel and TLS is named in log, metrics and backups, and undone by that name', async (t) => {
   const from = `--from ${site.directory}/backups`;
   await run(`backup --to ${site.directory}/backups`);

@@ -30,6 +30,10 @@ const PEEKED_BYTES: number = 16 * 1024;
 export async function readKey(options: ReadOptions, address: KeyAddress): Promise<ReadKey> {
   const { client, timeoutMs } = options;
   const { key, database } = address;
+  if (database === undefined && key.length === 0)
+    throw new CollectionError(
+      'its whole name is the prefix of the application, so only a command without --app reaches it',
+    );
   const plain = database === undefined ? await readString(client, key, timeoutMs) : 'collection';
   if (plain !== 'collection') return plain;
   // Unlike GET, MGET does not fail for a collection.
