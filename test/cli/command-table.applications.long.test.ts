@@ -214,7 +214,7 @@ seeded('export, import and compare carry a whole application to another name', a
   await run(`compare ${file} --app staging --from-database 1 --database 1 --prefix t:s`);
   t.like(await json(`import ${file} --app staging --if-absent --prefix t:`), { keys: 1, kept: 11 });
   t.like(await json(`import ${file} --app staging --mirror --yes`), { removed: 1, unchanged: 14 });
-  await run(`compare --with ${file} --app staging`);
+  await run(`compare ${file} --app staging`);
   t.regex(await errors(`import ${file} --app staging --database 0 --prefix only`, 1), /--from-database/);
   t.like(await json(`import ${file} --app staging --from-database 1 --database 0`), { keys: 7, counters: 0 });
   const mixed = await exported('--app staging --prefix only --counter visits');
@@ -291,6 +291,21 @@ seeded('odd names stay in their database, and one that cannot be read does not e
     await errors(`import ${site.write('a.jsonl', '{"database":0,"key":"","value":"1"}')}`, 1),
     /its key is empty/,
   );
+});
+
+seeded('a server is not taken for a file', async (t) => {
+  for (const [command, option] of [
+    ['import', '--from'],
+    ['compare', '--with'],
+  ])
+    t.is(
+      await errors(`${command} redis://:secret@127.0.0.1`, 2),
+      `memdb: a URL is no file: name a running Redis with ${option} redis://HOST\n`,
+    );
+  const { text: answer } = await run(`compare --with 127.0.0.1:${site.httpPort} --timeout 1s --json`, 1, {
+    isFile: () => true,
+  });
+  t.regex(answer, /the Redis at/);
 });
 
 seeded('a flush through Sentinel and TLS is named in log, metrics and backups, and undone by that name', async (t) => {

@@ -16,6 +16,7 @@ import { type CliContext, makeProgressPrinter } from '../context/cli-context.js'
 import {
   addSourceOptions,
   redisSourceOptions,
+  refuseUrlAsFile,
   type SourceOptions,
   TIMEOUT_MS,
   URL_OF_SOURCE,
@@ -41,9 +42,9 @@ export function registerCompare(program: Command, context: CliContext): void {
       if ((file === undefined) === (options.with === undefined))
         command.error('error: give either a file (- for standard input) or --with redis://HOST');
       const { io, report } = context;
-      const path = file ?? (options.with as string);
-      const isFile = file !== undefined || path === '-' || (!path.includes('://') && io.isFile(path));
-      const server = isFile ? undefined : redisSourceOptions(path, options, context);
+      refuseUrlAsFile(file, '--with');
+      const [path, isFile] = [file ?? '-', file !== undefined];
+      const server = options.with === undefined ? undefined : redisSourceOptions(options.with, options, context);
       const chosen = server?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const showProgress = makeProgressPrinter(context);
       await withClient(context, options, async (client) => {

@@ -19,6 +19,7 @@ import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-co
 import {
   addSourceOptions,
   redisSourceOptions,
+  refuseUrlAsFile,
   type SourceOptions,
   TIMEOUT_MS,
   URL_OF_SOURCE,
@@ -60,6 +61,7 @@ export function registerImport(program: Command, context: CliContext): void {
     async (file: string | undefined, options: ImportOptions) => {
       if ((file === undefined) === (options.from === undefined))
         throw new CliError('usage', ExitCode.usage, 'give either a file (- for standard input) or --from redis://HOST');
+      refuseUrlAsFile(file, '--from');
       if (options.follow && file !== undefined)
         throw new CliError('usage', ExitCode.usage, '--follow needs a running server: give --from redis://HOST');
       const { io, report } = context;

@@ -38,6 +38,12 @@ export function addSourceOptions(command: Command): Command {
     .option('--skip-other-types', 'do not fail because of the types of Redis modules');
 }
 
+/** The error for a missing file would repeat the URL with its password. */
+export function refuseUrlAsFile(file: string | undefined, option: string): void {
+  if (/^\w{2,}[\w+-]*:\/\//.test(file ?? ''))
+    throw new CliError('usage', ExitCode.usage, `a URL is no file: name a running Redis with ${option} redis://HOST`);
+}
+
 export function redisSourceOptions(
   url: string,
   options: SourceOptions,
