@@ -48,7 +48,12 @@ export class RestorePart {
   constructor({ database, as, prefix, application, owners }: PartOptions = {}) {
     if (as !== undefined && database === undefined)
       throw usage('--as needs --database, which names the database in the backup');
-    if (as !== undefined && database !== undefined && isAtomicDatabase(as) !== isAtomicDatabase(database)) {
+    if (
+      !application &&
+      as !== undefined &&
+      database !== undefined &&
+      isAtomicDatabase(as) !== isAtomicDatabase(database)
+    ) {
       const range = isAtomicDatabase(database)
         ? `atomic, so --as takes one from ${PARTITIONED_DATABASES} on`
         : `not atomic, so --as takes one below ${PARTITIONED_DATABASES}`;

@@ -345,7 +345,8 @@ seeded('a flush through Sentinel and TLS is named in log, metrics and backups, a
   t.regex(await errors(rescue, 1), /has keys in database 1 of shop's Redis store/);
   await run(`${rescue} --as 2 --overwrite --allow-loss --skip-size-check`);
   await run(`compare ${seed} --app shop --from-database 1 --database 2`);
-  t.regex(await errors(`${rescue} --as 3`, 2), /no database 3/);
+  for (const as of [3, 20])
+    t.regex(await errors(`${rescue} --as ${as}`, 2), /has the databases 0 to 2, and no database/);
   t.regex(
     await errors(`restore ${from} --app shop --database 1 --merge`, 1),
     /no keys in database 1 of shop's Redis store/,

@@ -59,13 +59,15 @@ export function registerRestore(program: Command, context: CliContext): void {
 async function runRestore(options: RestoreOptions, context: CliContext): Promise<void> {
   const { io, report } = context;
   const { app } = options;
-  const chosen = new RestorePart(options);
+  // An application's numbers are checked against its own databases, once those are known.
+  const numbers = app === undefined || options.database === undefined ? options : { ...options, as: undefined };
+  const chosen = new RestorePart(numbers);
   const reading = await readOptionsOf(options.identity, context);
   const target = await openTarget(options.from, options, context);
   const history = await History.require(target);
   const point = await history.choose(options.at);
   const { id, begun, completed, salvaged } = point;
-  const part = new RestorePart({ ...options, owners: point.applications });
+  const part = new RestorePart({ ...numbers, owners: point.applications });
   if (history.hasRestorePoints && !report.json) report.note(`memdb: restore point ${id}, completed ${completed}`);
   for (const warning of history.warnings) reading.onWarning(warning);
   const oldSide = await history.oldSideIds();
@@ -121,8 +123,7 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
       const message = `restore point ${id} has no ${chosen.describe(chosen.database)}${app === undefined ? '' : ofApplication}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
       throw new CliError('nothing-to-restore', ExitCode.failed, message);
     }
-    if (app === undefined && part.isMoved && part.database === 0)
-      report.note('memdb: counters belong to database 0, so --as restores none');
+    if (part.isMoved && part.database === 0) report.note('memdb: counters belong to database 0, so --as restores none');
     const settings = result.settings.map((setting) => ({ ...setting }));
     report.result(
       { directory: target.name, dryRun, restorePoint: id, begun, ...result, settings, shortfalls, passes: 1 },
