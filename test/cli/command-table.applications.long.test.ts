@@ -171,6 +171,10 @@ for (const { store, at, other, cell } of STORES) {
 seeded('a place is named as tables print it, or by its own URL, and a wrong one is refused', async (t) => {
   t.is(await text('get t:string --database shop/1'), 'redis');
   for (const app of ['', ' --app shop']) t.is(await text(`get t:string --url ${shopUrl} --database 1${app}`), 'redis');
+  t.regex(
+    await errors(`export --prefix shop:only --url ${shopUrl.replace(/&keyPrefix=[^&]*|keyPrefix=[^&]*&/, '')}`),
+    /names keep "shop:"/,
+  );
   t.regex(await errors('get k --app staging --database shop/1', 2), /different applications/);
   for (const command of ['get k', 'usage', 'shell', 'redis-url', 'redis DBSIZE', 'export', `import ${seed}`]) {
     t.regex(await errors(`${command} --app shop --database 3`, 2), /shop's Redis store has the databases 0 to 2/);

@@ -18,6 +18,7 @@ import { openKeys } from '../../migrate/target/whole-keys.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
+import { hasKeyPrefix } from '../cluster/client-views.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { hasKeys, noteKeysElsewhere } from '../cluster/other-places.js';
 import { Place } from '../cluster/place.js';
@@ -76,6 +77,10 @@ export function registerExport(program: Command, context: CliContext): void {
         throw new CliError('usage', ExitCode.usage, 'only an application has two stores, so --store needs --app');
       const { range } = place;
       const databases = chosenDatabases(place, options);
+      if (place.isMainStore && databases?.includes(0) && !hasKeyPrefix(client))
+        context.report.note(
+          `memdb: warning: this URL has no keyPrefix, so names keep "${place.application}:", and an import with --app would put a second prefix before them. Export with --app for that`,
+        );
       const reading = {
         client,
         range,
