@@ -3,87 +3,98 @@ import type { Command } from 'commander';
 /** What each command is for, by task. */
 const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'Set up and run': {
-    dev: 'run a development cluster on this machine',
-    init: 'write the configuration, keys and certificates of a cluster',
-    install: "install this machine's part of those in /etc/memdb",
+    dev: 'run a development cluster',
+    init: "write a cluster's files",
+    install: 'put those in /etc/memdb',
     server: 'run a node',
-    manager: 'run the REST API and the dashboard',
+    manager: 'run REST API and dashboard',
   },
   'Give programs access': {
-    app: 'create, list, change or remove applications',
-    'redis-url': 'print what a Redis client needs to connect',
-    keygen: 'make an access key for the keys file',
+    app: 'manage applications',
+    'redis-url': "print a Redis client's URL",
+    keygen: 'make an access key',
   },
   'Read and write data (that of an application: --app NAME)': {
     get: 'print the value of a key',
     set: 'store a value',
-    delete: 'delete a key, or all keys with a prefix',
-    cas: 'store a value if the key has the expected one',
-    contains: 'say whether a key has a value',
+    delete: 'delete one key or many',
+    cas: 'compare and set a value',
+    contains: 'say whether a key exists',
     keys: 'list keys',
     watch: 'print each change of keys',
-    counter: 'read, add to or delete a counter',
+    counter: 'read or change a counter',
     lock: 'run a command under a lock',
     redis: 'run a Redis command',
     shell: 'take commands line by line',
   },
   'Copy, back up and restore': {
-    export: 'print data as JSON Lines or an RDB file',
-    import: 'store the data of a file or a running Redis',
-    compare: 'compare data with a file or a running Redis',
-    backup: 'back the cluster up, into a directory or to S3',
-    backups: 'list, verify or prune restore points',
-    restore: 'bring back a backup, an application or a database',
+    export: 'print data as JSON or RDB',
+    import: 'copy from a file or Redis',
+    compare: 'compare with file or Redis',
+    backup: 'back up to disk or S3',
+    backups: 'list, verify or prune them',
+    restore: 'restore all or a part',
   },
   'See what is going on': {
     status: 'say whether all is well',
     nodes: 'list the nodes',
     databases: 'list the Redis databases',
     usage: 'show what takes the memory',
-    top: 'show the hottest keys and the busiest clients',
-    slow: 'list the latest slow requests',
+    top: 'show hot keys and clients',
+    slow: 'list slow requests',
     connections: 'list who is connected',
-    conflicts: 'list the writes that lost to a concurrent one',
-    explain: 'say where a key is, and why one version wins',
-    'quorum-get': 'print what each replica has of a key',
-    ring: 'list the replicas of each partition',
+    conflicts: 'list writes that lost',
+    explain: 'say why a version wins',
+    'quorum-get': 'read each replica of a key',
+    ring: 'show where partitions are',
   },
   'Change the cluster': {
-    setting: 'show or change a setting of all nodes',
-    rebalance: 'move the data to where it is best placed',
-    leave: 'let a node hand over its data and exit',
-    shrink: 'do that for the last pods of a StatefulSet',
-    weigh: 'give a node another share of the data',
-    move: 'assign a node to another zone or host',
+    setting: 'show or change a setting',
+    rebalance: 'spread the data evenly',
+    leave: 'retire a running node',
+    shrink: 'retire the last pods',
+    weigh: "set a node's share of data",
+    move: "set a node's zone or host",
     replicate: 'set the number of replicas',
-    change: 'preview, pause, resume or abort a reconfiguration',
+    change: 'steer a reconfiguration',
   },
   'Deal with a failure': {
-    disconnect: 'close the connection of a client',
+    disconnect: 'close a connection',
     kill: 'end the process of a node',
     remove: 'forget dead nodes',
-    replace: 'give the place of a dead node to a new one',
-    promote: 'go on with the nodes that are left, after most are lost',
-    salvage: 'make a backup from the disks of stopped nodes',
-    log: "read or verify a file of a node's log",
+    replace: 'replace a dead node',
+    promote: 'go on without a majority',
+    salvage: 'back up stopped nodes',
+    log: 'read or verify a log file',
   },
 };
 
-const NAME_WIDTH = 13;
+const NAME_WIDTH = 12;
+const COLUMN_WIDTH = 40;
 
-/** The text of `memdb --help`. Scripts take each word behind "Commands:" that is indented by two blanks for a command. */
-export function overviewOf(program: Command): string {
-  const line = ([name, summary]: readonly string[]): string => `  ${name.padEnd(NAME_WIDTH)}${summary}\n`;
+/**
+ * The text of `memdb --help`. Like `ls`, it has columns only on a terminal, since scripts take the first word of each
+ * line behind "Commands:" that is indented by two blanks for a command.
+ */
+export function overviewOf(program: Command, isTerminal: boolean): string {
+  const cell = ([name, summary]: readonly string[]): string => `  ${name.padEnd(NAME_WIDTH)}${summary}`;
   const options = program
     .createHelp()
     .visibleOptions(program)
-    .map(({ flags, description }) => line([flags, description]));
-  const tasks = Object.entries(TASKS).map(
-    ([task, commands]) => ` ${task}\n${Object.entries(commands).map(line).join('')}`,
-  );
+    .map(({ flags, description }) => cell([flags, description]));
+  const tasks = Object.entries(TASKS).map(([task, commands]) => {
+    const cells = Object.entries(commands).map(cell);
+    const right = isTerminal ? cells.splice(Math.ceil(cells.length / 2)) : [];
+    return [` ${task}`, ...cells.map((left, at) => (left.padEnd(COLUMN_WIDTH) + (right[at] ?? '')).trimEnd())].join(
+      '\n',
+    );
+  });
   return [
-    `Usage: memdb [options] [command]\n\n${program.description()}\n`,
-    `Options:\n${options.join('')}`,
-    `Commands:\n${tasks.join('\n')}`,
+    'Usage: memdb [options] [command]',
+    program.description(),
+    'Options:',
+    ...options,
+    'Commands:',
+    `${tasks.join('\n\n')}\n`,
   ].join('\n');
 }

@@ -64,7 +64,7 @@ function buildProgram(version: string, commands: readonly RegisterCommand[], con
         if (!text.startsWith('error: ')) report.note(text);
       },
     });
-  program.helpInformation = (): string => overviewOf(program);
+  program.helpInformation = (): string => overviewOf(program, context.io.outputIsTerminal && !report.json);
   for (const register of commands) register(program, context);
   return program;
 }

@@ -462,13 +462,15 @@ test('help and version exit with 0 and are JSON with --json', async (t) => {
   t.regex(JSON.parse((await run(['set', '--help', '--json'])).text).text, /--file/);
 });
 
-test('the help lists each command once under its task, in two screens of 40 lines', async (t) => {
+test('the help lists each command once under its task, on a terminal in two screens of 80 by 24', async (t) => {
   const { text } = await run(['--help']);
   const program = new Command();
   for (const register of await commandsFor([])) register(program, {} as CliContext);
   t.deepEqual(text.match(/(?<=^ {2})[a-z][a-z-]*/gm)?.toSorted(), program.commands.map((one) => one.name()).sort());
   t.regex(text, /\n Copy, back up and restore\n {2}export /);
-  t.regex(text, /^(.{0,80}\n){1,80}$/);
+  const { text: shown } = await run(['--help'], { terminal: true });
+  t.regex(shown, /^(.{0,80}\n){1,48}$/);
+  t.deepEqual(shown.split(/\s+/).sort(), text.split(/\s+/).sort());
 });
 
 test('every command has a help text', async (t) => {
