@@ -55,7 +55,7 @@ function buildProgram(version: string, commands: readonly RegisterCommand[], con
     .helpOption('--help', 'explain a command')
     .showHelpAfterError(false)
     .showSuggestionAfterError(true)
-    .configureHelp({ showGlobalOptions: true })
+    .configureHelp({ showGlobalOptions: true, minWidthToWrap: 30 })
     .exitOverride()
     .configureOutput({
       // Help and version come through here; errors are reported once, by runCli.

@@ -477,6 +477,7 @@ test('every command has a help text', async (t) => {
   const explained: string[] = [];
   const explain = async (words: readonly string[]): Promise<void> => {
     const help = await run([...words, '--help']);
+    t.notRegex(help.text, /.{81}/);
     t.is(help.code, 0, `${words.join(' ')}: ${help.text}`);
     explained.push(words.join(' '));
     const [, commands = ''] = help.text.split('\nCommands:\n');
