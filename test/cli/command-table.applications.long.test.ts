@@ -8,6 +8,8 @@ import { Command } from 'commander';
 import { Redis } from 'ioredis';
 import { commandsFor } from '../../src/cli/command-table.js';
 import type { CliContext } from '../../src/cli/context/cli-context.js';
+import { KeyCommands } from '../../src/migrate/target/key-commands.js';
+import { RESTORE_MARKER } from '../../src/model/database-prefix.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
 import { until } from '../harness/support/real-node.js';
 import { TlsAuthority } from '../harness/support/tls-authority.js';
@@ -310,6 +312,14 @@ seeded('a server is not taken for a file', async (t) => {
     isFile: () => true,
   });
   t.regex(answer, /the Redis at/);
+});
+
+seeded('a database that a restore has not finished is named as the application knows it', async (t) => {
+  const { database } = (await json('databases')).databases.find(({ name }: { name: string }) => name === 'shop/1');
+  await new KeyCommands(db, 60_000, { database }).runInDatabase([['set', RESTORE_MARKER, '']], true);
+  t.teardown(async () => void (await run('redis FLUSHDB --database shop/1')));
+  t.regex(await errors('export --app shop', 1), /database 1 of shop's Redis store: LOADING/);
+  t.regex(await errors('set k v --app shop'), /not all the rest of shop could be searched/);
 });
 
 seeded('a flush through Sentinel and TLS is named in log, metrics and backups, and undone by that name', async (t) => {

@@ -1,5 +1,4 @@
 import type { Client } from '@memdb/client';
-import type { ApplicationsReport } from '@memdb/protocol';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { type Grants, Rights } from '../../model/rights.js';
 
@@ -10,10 +9,4 @@ export async function ownRights(client: Client): Promise<Rights | undefined> {
   const status = await withRetries(() => client.admin.status());
   const key = status.accessKey as { readonly id: string; readonly grants: Grants } | undefined;
   return key && new Rights(key.id, key.grants);
-}
-
-/** The applications that the key may know of: all of them, or its own. */
-export async function knownApplications(client: Client): Promise<Pick<ApplicationsReport, 'all' | 'usedBytes'>> {
-  const { applications, ownApplication } = await withRetries(() => client.admin.status());
-  return ((applications ?? ownApplication) as ApplicationsReport | undefined) ?? { all: [], usedBytes: {} };
 }

@@ -1,10 +1,12 @@
 import type { Client } from '@memdb/client';
 import { CommandError, readKeyPage } from '@memdb/client/tools';
+import { describeDatabase } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addressIn, type KeyAddress, placeOf } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import { withRetries } from './attempt.js';
+import { knownApplications } from './known-applications.js';
 
 /** The names of the keys of one Redis database that begin with `prefix`. Throws CliError if it refuses to list them. */
 export async function* scanDatabase(
@@ -45,10 +47,13 @@ export async function* pagesOfDatabase(
   const range = { database, prefix: Buffer.from(prefix) };
   let cursor: string | undefined;
   do {
-    const page = await withRetries(() => readKeyPage(client, range, cursor, { timeoutMs })).catch((error: unknown) => {
-      if (!(error instanceof CommandError)) throw error;
-      throw new CliError('database-unreadable', ExitCode.failed, `database ${database}: ${error.message}`, error);
-    });
+    const page = await withRetries(() => readKeyPage(client, range, cursor, { timeoutMs })).catch(
+      async (error: unknown) => {
+        if (!(error instanceof CommandError)) throw error;
+        const name = describeDatabase((await knownApplications(client)).all, database);
+        throw new CliError('database-unreadable', ExitCode.failed, `${name}: ${error.message}`, error);
+      },
+    );
     yield page.names;
     cursor = page.cursor;
   } while (cursor !== undefined);
