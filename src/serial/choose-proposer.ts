@@ -45,7 +45,7 @@ export interface KeyFacts {
   zoneWriter: number;
   /** Whether this node is the first replica, and would otherwise forward the key's operations for ever. */
   isWantedHere: boolean;
-  /** Whether a key without a holder should begin at the first replica, which is near and steady. */
+  /** Whether a key without a holder should begin at the first replica, which is near and takes new keys. */
   isGathered: boolean;
   /** What a move to this node would do to the spread; undefined unless the key is a busy database. */
   spread: 'kept' | 'upset' | undefined;

@@ -204,13 +204,22 @@ export class ProposerDirectory implements ProposerRule, BidRule {
   }
 
   /** MemDB's clients choose a replica themselves, and atomic databases are spread. Hot path. */
-  #addSharing(facts: KeyFacts, { hash, key, isFromClient, isWrite }: SerialOperation): void {
-    const { self, links, health } = this.#options;
+  #addSharing(facts: KeyFacts, { hash, key, isFromClient, isWrite, mayBeApplied }: SerialOperation): void {
+    const { self } = this.#options;
     const first = facts.replicas[0];
     if (first === self || isFromClient || !isWrite || isAtomicDatabase(databaseAt(key.view, key.start, key.length)))
       return;
     if (facts.holder !== 0) this.#sharing.onWrite(hash, facts.holder !== self);
-    else facts.isGathered = this.#sharing.gathers(hash) && links[first]?.isLong === false && health.isSteady(first);
+    // A plain write that other replicas have refused has no new key, and must not wait for the first replica.
+    else facts.isGathered = !mayBeApplied && this.#sharing.gathers(hash) && this.#takesNewKeys(first);
+  }
+
+  /** A member takes no databases while its disk is full, while it catches up, or when it is about to stop. Hot path. */
+  #takesNewKeys(member: number): boolean {
+    const { links, health } = this.#options;
+    return (
+      links[member]?.isLong === false && health.isSteady(member) && health.reportOf(member)?.takesDatabases === true
+    );
   }
 
   /** Adds what the arrival of an operation says about where its key is wanted (docs/design/proposers.md#moves). Hot path. */
