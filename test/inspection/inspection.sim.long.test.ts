@@ -82,6 +82,13 @@ test('an operation counts once, under its client key and its own key, whichever 
   t.deepEqual([clients.map(({ clientKey }) => clientKey), missing], [['app'], []]);
 });
 
+test('the refusal that Redis libraries expect when they connect is no error of their program', async (t) => {
+  const stage = new Stage({ nodes: 1 });
+  for (const line of ['CLIENT MAINT_NOTIFICATIONS ON', 'client maint_notifications on', 'CLIENT NO-SUCH'])
+    t.regex((await stage.redis(line)) ?? '', /^-ERR unknown subcommand/);
+  t.deepEqual((await stage.settle(stage.admin.admin.activity(1))).clients[0].errors, { ERR: 1 });
+});
+
 test('a single slow request is found with its key, client, stages and error', async (t) => {
   const stage = new Stage({ nodes: 3 });
   const { world, admin } = stage;

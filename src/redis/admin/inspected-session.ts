@@ -28,6 +28,9 @@ export interface InspectedParts {
 /** An error's text begins with its code. That of a script may begin with anything. */
 const ERROR_CODE = /^[A-Z]{1,16}(?=\s|$)/;
 
+/** Libraries such as ioredis ask for this at each connection, and ignore the refusal. Their program sees no error. */
+const EXPECTED_REFUSAL = "err unknown subcommand 'maint_notifications'";
+
 const [ERROR_MARK] = Buffer.from('-');
 
 /** What an operator sees of a Redis connection. */
@@ -76,7 +79,7 @@ export class InspectedRedisSession implements ClientConnection {
   onErrorReply(number: number, bytes: Uint8Array, start: number): void {
     const code = errorCodeAt(bytes, start);
     this.#parts.traffic.onError(number, code);
-    this.#inspection.countError(this, code);
+    if (!isExpectedRefusalAt(bytes, start)) this.#inspection.countError(this, code);
     if (code === 'CROSSSLOT') this.#parts.onCrossSlot(this.#parts.session.facts);
   }
 
@@ -107,6 +110,11 @@ export class InspectedRedisSession implements ClientConnection {
 function codeIfError(reply: unknown): string | undefined {
   if (reply instanceof RedisError) return errorCodeOf(reply.message);
   return reply instanceof EncodedReply && reply.bytes[0] === ERROR_MARK ? errorCodeAt(reply.bytes, 1) : undefined;
+}
+
+function isExpectedRefusalAt(bytes: Uint8Array, start: number): boolean {
+  const end = Math.min(start + EXPECTED_REFUSAL.length, bytes.length);
+  return latin1Of(bytes, start, end).toLowerCase() === EXPECTED_REFUSAL;
 }
 
 function errorCodeAt(bytes: Uint8Array, start: number): string {
