@@ -38,6 +38,15 @@ test('the REST API and the page of an application show all that it has, by its o
   await browsesRedisOnPhone(scene, page);
   await showsOtherTabs(scene, page);
   await listsUnsorted({ ...scene, ...neighbour }, page);
+  await (await stage.createApplication('queue', '2MiB')).redis.set('job', 1);
+  const { clients } = (await stage.api.call('GET', '/activity?application=queue')).body;
+  t.deepEqual(
+    clients.flatMap(({ errors }: Document) => errors),
+    [],
+  );
+  await page.unrouteAll();
+  await page.goto(`${stage.api.url}/#/applications/queue`);
+  await shows(scene, page, 'No keys here. The Redis store has 1 key.');
   await page.evaluate("sessionStorage.setItem('memdb-role', 'viewer')");
   await page.reload();
   await page.getByText('Hottest keys').waitFor();
@@ -169,6 +178,8 @@ async function edits(scene: Scene, page: Page): Promise<void> {
   const key = `${MARKUP}:${ODD}`;
   await press(page, 'Edit');
   await page.getByLabel('New value').fill('typed');
+  await db.set(key, 'brief', { ttlMs: 1 });
+  await shows(scene, page, 'Store creates it again, without an expiry');
   await db.set(key, 'by another', { ttlMs: 3_600_000 });
   const { expiresAt } = await db.getVersion(key);
   await shows(scene, page, 'The key has changed since');
@@ -195,6 +206,14 @@ async function edits(scene: Scene, page: Page): Promise<void> {
 async function browsesRedisOnPhone(scene: Scene, page: Page): Promise<void> {
   const { t, redis } = scene;
   await press(page, 'Redis store');
+  await shows(scene, page, 'many:');
+  await page.locator('.tree').focus();
+  await type(page, 'End', 'Delete');
+  await shows(scene, page, 'Found 130 keys');
+  await page.goBack();
+  await treeName(page, 'lock:').waitFor();
+  t.is(await page.getByRole('dialog').count(), 0, 'a deletion does not follow the Back button into the other store');
+  await page.goForward();
   await shows(scene, page, 'many:');
   await treeName(page, 'cart').click();
   await shows(scene, page, `"</code>${MARKUP}"`);
@@ -256,4 +275,5 @@ async function listsUnsorted({ t, stage: { api }, db }: Scene, page: Page): Prom
   await press(page, 'Sort them');
   await page.getByText('There is no room for an index').waitFor();
   await treeName(page, 'big:0').waitFor();
+  t.like((await api.call('GET', '/applications/shop2/locks')).body.locks, [{ key: 'foreign' }]);
 }

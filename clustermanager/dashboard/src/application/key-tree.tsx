@@ -12,6 +12,7 @@ interface KeyTreeProps {
   readonly root: string;
   readonly delimiter: string;
   readonly read: ReadPage;
+  readonly whenEmpty: string;
   readonly selected: string | undefined;
   /** The open levels are read again whenever this number changes. */
   readonly asked: number;
@@ -20,7 +21,17 @@ interface KeyTreeProps {
 }
 
 /** Folders and keys. It is one stop for the Tab key, and the arrows move within it. */
-export function KeyTree({ label, root, delimiter, read, selected, asked, onSelect, onDelete }: KeyTreeProps) {
+export function KeyTree({
+  label,
+  root,
+  delimiter,
+  read,
+  whenEmpty,
+  selected,
+  asked,
+  onSelect,
+  onDelete,
+}: KeyTreeProps) {
   const [, setVersion] = useState(0);
   const [levels] = useState(() => new TreeLevels(root, read, () => setVersion((last) => last + 1)));
   const [activeId, setActiveId] = useState('');
@@ -100,7 +111,7 @@ export function KeyTree({ label, root, delimiter, read, selected, asked, onSelec
           aria-selected={selected !== undefined && id === `key ${selected}`}
         >
           {row === undefined ? (
-            <LevelEnd level={level} prefix={parent} />
+            <LevelEnd level={level} prefix={parent} whenEmpty={whenEmpty} />
           ) : (
             <Row row={row} hidden={depth === 0 ? 0 : parent.length} />
           )}
@@ -140,7 +151,13 @@ function Row({ row: { name, type, bytes, expiresAt }, hidden }: { readonly row: 
   );
 }
 
-function LevelEnd({ level: { state, problem, cursor }, prefix }: { readonly level: Level; readonly prefix: string }) {
+interface LevelEndProps {
+  readonly level: Level;
+  readonly prefix: string;
+  readonly whenEmpty: string;
+}
+
+function LevelEnd({ level: { state, problem, cursor }, prefix, whenEmpty }: LevelEndProps) {
   if (problem !== '')
     return (
       <span class="problem" role="alert">
@@ -153,7 +170,7 @@ function LevelEnd({ level: { state, problem, cursor }, prefix }: { readonly leve
   return (
     <span class="muted">
       {prefix === '' ? (
-        'No keys yet.'
+        whenEmpty
       ) : (
         <>
           No key begins with <code>{showName(prefix)}</code>

@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiFailure, base64urlOf, call, withQuery } from '../api.js';
 import { byteTextOf } from '../byte-text.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
@@ -38,6 +38,8 @@ export function KeysTab(props: KeysTabProps) {
   const [isReverse, setIsReverse] = useState(false);
   const [asked, setAsked] = useState(0);
   const [deleting, setDeleting] = useState<Pick<TreeRow, 'name' | 'type'>>();
+  // The Back button can change the store under an open dialog.
+  useLayoutEffect(() => setDeleting(undefined), [database]);
   const [isNaming, setIsNaming] = useState(false);
   const { whyUnsorted, sort, onRefusal } = useSorting(props);
   const isSorted = whyUnsorted === undefined;
@@ -111,6 +113,7 @@ export function KeysTab(props: KeysTabProps) {
           root={byteTextOf(searchedPrefix(route))}
           delimiter={isSorted ? byteTextOf(delimiter) : ''}
           read={read}
+          whenEmpty={emptyStoreText(props)}
           selected={key}
           asked={asked}
           onSelect={select}
@@ -152,6 +155,13 @@ export function KeysTab(props: KeysTabProps) {
       )}
     </div>
   );
+}
+
+/** The page opens with the main store, which a program that uses only Redis leaves empty. */
+function emptyStoreText({ route, databases }: KeysTabProps): string {
+  const inRedis = databases.reduce((sum, { keys }) => sum + (keys ?? 0), 0);
+  if (route.database !== undefined || inRedis === 0) return 'No keys yet.';
+  return `No keys here. The Redis store has ${showNumberOf(inRedis, 'key')}.`;
 }
 
 /** Whether the store is shown in order, which takes an index. The browser remembers that the user has agreed to one. */

@@ -84,7 +84,7 @@ function CopyButton({ text }: { readonly text: string }) {
 }
 
 function Editor({
-  content: { value },
+  content: { value, type: storedType },
   onStore,
   onEditing,
 }: StringValueProps & { readonly onEditing: (isEditing: boolean) => void }) {
@@ -117,7 +117,9 @@ function Editor({
       />
       {value === before || value === text ? null : (
         <p class="warning" role="status">
-          The key has changed since you began to edit it. Store overwrites that change.
+          {storedType === 'none'
+            ? 'The key has expired or was deleted. Store creates it again, without an expiry.'
+            : 'The key has changed since you began to edit it. Store overwrites that change.'}
         </p>
       )}
       {isJsonContainer(before ?? '') && !isJsonContainer(text) ? (
