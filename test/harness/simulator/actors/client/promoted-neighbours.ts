@@ -1,4 +1,5 @@
 import { type Client, MemDbError } from '@memdb/client';
+import { clusterLocks } from '@memdb/client/tools';
 import { partitionOfHash, type WireTopology } from '@memdb/protocol';
 import { backUp } from '../../../../../src/backup/back-up.js';
 import { BackupContents } from '../../../../../src/backup/backup-contents.js';
@@ -41,6 +42,7 @@ export class PromotedNeighbours {
     await options.client.close();
     this.#shop = applicationClient(this.#cluster, this.#ports, access);
     for (const database of DATABASES) await this.#shop.atomic(database).set('order', 'paid');
+    await this.#shop.lock('lock', { leaseMs: 86_400_000 });
     await this.#fill('early');
     if (!(await this.backUp(db))) this.#fail('a sound cluster cannot be backed up');
   }
@@ -66,6 +68,7 @@ export class PromotedNeighbours {
         this.#fail(`shop/${database} is lost`);
     }
     await this.#fill('late');
+    await this.#checkLockIsListed();
     const history = await History.read(this.#target);
     const epochs = (await history.points()).flatMap((point) => ('epoch' in point ? point.epoch : []));
     if (epochs.some((epoch, at) => epoch < epochs[at - 1])) this.#fail(`the old side has added a backup: ${epochs}`);
@@ -74,6 +77,15 @@ export class PromotedNeighbours {
     });
     if (logs.highestCounter + restoreMarginOf(logs.topology?.highestNumber ?? 0) <= db.session.token)
       this.#fail('tokens would fall after a restore of the backup from before the promotion');
+  }
+
+  /** The lock is gone if its partition was lost. */
+  async #checkLockIsListed(): Promise<void> {
+    const held = Number((await this.#shop.get('lock')) !== undefined);
+    const { client } = operatorOptions(this.#cluster, this.#ports, 10_000);
+    const { locks } = await clusterLocks(client, Buffer.from('shop:'));
+    await client.close();
+    if (locks.length !== held) this.#fail(`${locks.length} locks are listed, and ${held} held`);
   }
 
   async #fill(prefix: string): Promise<void> {
