@@ -111,6 +111,15 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     replace: 'JSON.stringify({ ...request, kills: false })',
   },
   {
+    name: 'gathered-write-is-overtaken',
+    why: 'The later commands of a connection do not wait for a write that is gathered at the first replica.',
+    workload: 'redis-gathering',
+    file: 'dist/src/requests/forwarded-requests.js',
+    find: 'const isSameRoute =',
+    replace:
+      'if (earlier.operation?.choice?.holder === 0 && !earlier.operation.choice.reason) continue; const isSameRoute =',
+  },
+  {
     name: 'readonly-weakens-deletions',
     why: 'After READONLY, DEL asks one replica whether the key exists.',
     workload: 'redis-cuts',

@@ -54,6 +54,7 @@ export class RedisActor implements Actor {
     // Only the eviction of a serial key is linearizable, so no key is written plainly then.
     else if (this.#context.options.evicts)
       random.pick([this.#onSharedKey, this.#watch, this.#lock]).call(this, connection);
+    else if (this.#context.options.sharesMostKeys && random.chance(0.6)) this.#onSharedKey(connection);
     else if (connection.pending === 0 && !this.#isReadOnly && random.chance(0.02)) this.#list(connection);
     else
       random.pick([this.#onOwnKey, this.#onOwnKey, this.#onSharedKey, this.#watch, this.#lock]).call(this, connection);

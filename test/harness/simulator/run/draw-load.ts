@@ -10,6 +10,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   default: 6,
   serial: 4,
   redis: 4,
+  'redis-gathering': 4,
   counters: 6,
   'ending-counters': 8,
   limiters: 6,

@@ -294,6 +294,14 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   },
   /** Pipelines, transactions, scripts and locks that expire, through the Redis endpoint. */
   redis,
+  /** `redis` with so much sharing, and such pauses between faults, that nodes gather new keys at the first replica. */
+  'redis-gathering': (random) => ({
+    ...redis(random),
+    redisClients: 6,
+    sharesMostKeys: true,
+    loadMs: 12_000,
+    faultMs: random.pick([1500, 3000]),
+  }),
   /** Serial keys of Redis clients in a cache that is full. */
   'allkeys-lru': (random) => ({
     ...redis(random),

@@ -45,6 +45,8 @@ export interface ClientMix {
   readonly redisClients: number;
   /** The database that they select; by default none, and so 0. */
   readonly redisDatabase?: number;
+  /** They use mostly the same keys. */
+  readonly sharesMostKeys?: boolean;
   /** Clients of collections; undefined: none. */
   readonly collections?: CollectionMix;
   /** Share of values with a time to live, among the writes of the serial clients. */
