@@ -44,7 +44,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'rebalance-ignores-applications',
     why: 'A rebalance leaves the applications where they are.',
-    workload: 'lenders-copysets',
+    workload: 'crowding',
     file: 'dist/src/cluster/epochs/place-nodes.js',
     find: 'evens ? evenApplications(',
     replace: 'false ? evenApplications(',
@@ -52,7 +52,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'crowded-copyset-goes-unnoticed',
     why: 'A new application makes the placement uneven, and no rebalance is offered.',
-    workload: 'lenders-copysets',
+    workload: 'crowding',
     file: 'dist/src/cluster/reconfiguration/application-changes.js',
     find: 'return withEvennessNoted(',
     replace: 'return (',

@@ -20,14 +20,13 @@ export class StepWatch {
     rebalances: 0,
     further_steps: 0,
     whole_rows_moved: 0,
-    applications_evened: 0,
   };
-  readonly #broken: BrokenPromises;
+  readonly #broken: Pick<BrokenPromises, 'add'>;
   #copysets = 0;
   /** The epoch in which the last step of a rebalance has begun, while that is pending. */
   #rebalance: WireTopology | undefined;
 
-  constructor(broken: BrokenPromises) {
+  constructor(broken: Pick<BrokenPromises, 'add'>) {
     this.#broken = broken;
   }
 
@@ -48,7 +47,6 @@ export class StepWatch {
       `${begun.pending?.owners}` === `${owners}` &&
       formatOf(begun) === formatOf(topology) &&
       begun.applications?.revision === applications?.revision;
-    if (isRebalanced && hasUnevenApplications(begun)) this.activity.applications_evened++;
     if (hasUnevenApplications(topology)) {
       if (isRebalanced) this.#broken.add(`the rebalance that ends in epoch ${epoch} leaves the applications uneven`);
       return;

@@ -4,6 +4,7 @@ import { simulateBatons } from './simulate-batons.js';
 import { simulateBursts } from './simulate-bursts.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
+import { simulateCrowding } from './simulate-crowding.js';
 import { simulateDistantWrites } from './simulate-distant-writes.js';
 import { simulateDuels } from './simulate-duels.js';
 import { simulateEveryCall } from './simulate-every-call.js';
@@ -49,6 +50,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['wishes', simulateObsoleteRequests],
   ['joins', simulateJoins],
   ['growth', simulateGrowth],
+  ['crowding', simulateCrowding],
   ['promotions', simulatePromotions],
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
