@@ -151,7 +151,14 @@ export class RealNode {
   }
 }
 
-/** Resolves when the condition holds, checked once per turn of the event loop. */
+const [SPIN_MS, WAIT_MS_MAX] = [20, 120_000];
+
+/** Resolves when the condition holds. It is checked in each turn of the event loop at first, and then each millisecond. */
 export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
+  const begunAtMs = performance.now();
+  while (!condition()) {
+    const waitedMs = performance.now() - begunAtMs;
+    if (waitedMs > WAIT_MS_MAX) throw new Error(`waited in vain for ${condition}`);
+    await new Promise((resolve) => (waitedMs < SPIN_MS ? setImmediate(resolve) : setTimeout(resolve, 1)));
+  }
 }
