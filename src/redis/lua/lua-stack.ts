@@ -80,11 +80,10 @@ export class LuaStack {
     else if (typeof value === 'boolean') lua.lua_pushboolean(state, Number(value));
     else if (value === null) lua.lua_pushnil(state);
     else if (value instanceof Uint8Array) this.#pushBytes(value);
-    else if (Array.isArray(value)) this.#pushList(value);
     else {
       this.reserveSlots();
       lua.lua_createtable(state, 0, 1);
-      for (const [name, item] of value instanceof Map ? value : Object.entries(value)) {
+      for (const [name, item] of Object.entries(value)) {
         this.push(name);
         this.push(item);
         lua.lua_rawset(state, -3);
@@ -315,16 +314,6 @@ export class LuaStack {
     const length = this.lua.bytes.write(reason, this.#scratch, SCRATCH_BYTES - 1, 'latin1');
     this.lua.bytes[this.#scratch + length] = 0;
     return this.lua.luaL_argerror(this.state, index, this.#scratch);
-  }
-
-  #pushList(items: readonly CallValue[]): void {
-    const { lua, state } = this;
-    this.reserveSlots();
-    lua.lua_createtable(state, items.length, 0);
-    for (let index = 0; index < items.length; index++) {
-      this.push(items[index]);
-      lua.lua_rawseti(state, -2, index + 1);
-    }
   }
 
   #pushText(text: string): void {

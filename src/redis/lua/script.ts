@@ -1,7 +1,7 @@
 import type { Reply } from '../commands/core/reply.js';
 import type { ScriptCall } from '../commands/core/scripts.js';
 
-/** A value for Lua. Null is nil, strings are UTF-8, and arrays, maps and objects are tables. */
+/** A value for Lua. Null is nil, strings are UTF-8, and objects are tables. */
 export type CallValue =
   | null
   | boolean
@@ -9,8 +9,6 @@ export type CallValue =
   | bigint
   | string
   | Uint8Array
-  | readonly CallValue[]
-  | ReadonlyMap<CallValue, CallValue>
   | { readonly [field: string]: CallValue };
 
 export interface ScriptSource {
