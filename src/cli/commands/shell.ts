@@ -125,6 +125,7 @@ function complete(line: string): [string[], string] {
   const words = line.trimStart().split(/\s+/);
   const last = words.at(-1) ?? '';
   const [name = ''] = words;
-  const known = words.length < 2 ? [...Object.keys(COMMANDS), ...BUILTIN_COMMANDS] : (COMMANDS[name] ?? []);
+  const wordsAfter = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : [];
+  const known = words.length < 2 ? [...Object.keys(COMMANDS), ...BUILTIN_COMMANDS] : wordsAfter;
   return [known.filter((word) => word.startsWith(last)).map((word) => `${word} `), last];
 }
