@@ -429,3 +429,24 @@ seeded('these tests have used each option of each command that takes --app', asy
     [],
   );
 });
+
+seeded('app list has a row for each application, and app rotate issues a second secret', async (t) => {
+  t.regex(await text('app list'), /^shop +active +\S+ +8\.00MiB +noeviction +3$/m);
+  const before = (await json('app show staging')).clientUrl;
+  const rotated = await run('app rotate staging');
+  t.regex(rotated.errors, /memdb app rotate staging --finish/);
+  t.is(await text('app rotate staging --finish'), 'the earlier secret of staging has ended\n');
+  const after = (await json('app show staging')).clientUrl;
+  t.true(after !== before && rotated.text.includes(after));
+});
+
+seeded('the shell completes commands, and the words after them', async (t) => {
+  await run('shell', 0, {
+    readLines: async function* (_prompt, complete) {
+      t.deepEqual(complete(' qu'), [['quorum-get ', 'quit '], 'qu']);
+      t.deepEqual(complete('counter s'), [['subtract '], 's']);
+      for (const name of ['get', 'constructor']) t.deepEqual(complete(`${name} s`), [[], 's']);
+      yield 'exit';
+    },
+  });
+});

@@ -20,3 +20,13 @@ test('a bad payload of DUMP is refused', (t) => {
   ];
   for (const [payload, message] of cases) t.throws(() => readPayload(payload), { instanceOf: RdbError, message });
 });
+
+test("a stream's producers of idempotent adds are passed over", (t) => {
+  // No entries, the last id 5-1, three entries added, and no groups.
+  const stream = '00 00 0501 0000 0000 03 00';
+  // The settings, the producer "p" with the ids "a" and "b", and the statistics.
+  const producers = '3c0a 01 0170 02 0161 0500 0162 0501 0200';
+  t.like(readPayload(withChecksum(hexBytes(`1a ${stream} ${producers} 0d00`))), {
+    stream: { lastId: '5-1', entriesAdded: 3 },
+  });
+});

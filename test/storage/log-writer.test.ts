@@ -1,5 +1,6 @@
 import test from 'ava';
 import { RecordKind } from '../../src/model/record.js';
+import { DiskError } from '../../src/ports/disk.js';
 import { EMPTY_MANIFEST, encodeManifest, MANIFEST_PATH } from '../../src/storage/log/manifest.js';
 import { StorageError } from '../../src/storage/log/storage-error.js';
 import { SimFile } from '../harness/simulator/world/sim-file.js';
@@ -196,4 +197,27 @@ test('a store that is closed right after opening can be opened again', (t) => {
   t.is(world.close(), undefined);
   world.open();
   t.deepEqual(world.store.meta('a'), new Uint8Array(1));
+});
+
+test('a write that finds no room in its prepared file, as on a disk that copies on write, is repeated', (t) => {
+  const world = new StorageWorld(2);
+  world.untilAdmitted();
+  const lsn = world.set('a', 'x', 1);
+  const { write } = SimFile.prototype;
+  SimFile.prototype.write = () => {
+    throw new DiskError('full', 'log', 'no room');
+  };
+  try {
+    world.store.commit();
+  } finally {
+    SimFile.prototype.write = write;
+  }
+  t.is(world.store.admission(64, RecordKind.value), 'disk-full');
+  t.true(world.store.durableLsn < lsn);
+  world.run(2000);
+  t.true(world.store.durableLsn >= lsn);
+  t.is(world.store.admission(64, RecordKind.value), 'ok');
+  world.crash({ powerLoss: true });
+  world.open();
+  t.is(world.get('a'), 'x');
 });
