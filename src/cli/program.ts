@@ -4,6 +4,7 @@ import type { CliIo } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
 import type { CliContext, RegisterCommand } from './context/cli-context.js';
 import { Report } from './context/report.js';
+import { addFinePoints } from './fine-points.js';
 import { overviewOf } from './overview.js';
 
 export interface CliOptions {
@@ -66,6 +67,7 @@ function buildProgram(version: string, commands: readonly RegisterCommand[], con
     });
   program.helpInformation = (): string => overviewOf(program, context.io.outputIsTerminal && !report.json);
   for (const register of commands) register(program, context);
+  addFinePoints(program);
   return program;
 }
 

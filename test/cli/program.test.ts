@@ -473,6 +473,11 @@ test('the help lists each command once under its task, on a terminal in two scre
   t.deepEqual(shown.split(/\s+/).sort(), text.split(/\s+/).sort());
 });
 
+test('the help of a command ends with its fine points, also as one JSON document', async (t) => {
+  t.regex((await run(['lock', '--help'])).text, /--lease.*\n\nIf the lock is lost/s);
+  t.regex(JSON.parse((await run(['app', 'create', '--help', '--json'])).text).text, /--memory.*is refused/s);
+});
+
 test('every command has a help text', async (t) => {
   const explained: string[] = [];
   const explain = async (words: readonly string[]): Promise<void> => {
