@@ -5,7 +5,7 @@
  *       while (!signal.aborted) await billNext({ token: token() });
  *     });
  *
- * It is a lock that is held while the work goes on (docs/locks.md). `signal` is aborted when the lock is lost, and when the
+ * It is a lock that is held while the work goes on (docs/reference/locks.md). `signal` is aborted when the lock is lost, and when the
  * candidate withdraws. Work that does not stop then is still kept out by its token. If other programs must know who leads,
  * use `db.election`.
  */

@@ -8,7 +8,7 @@
  *       await lock.release();
  *     }
  *
- * It is `db.lock` (docs/locks.md), which new programs call directly. So the lease renews itself until `release()`, and **a
+ * It is `db.lock` (docs/reference/locks.md), which new programs call directly. So the lease renews itself until `release()`, and **a
  * renewal no longer raises the token**: the store must accept the same token again.
  */
 import { setTimeout as delay } from 'node:timers/promises';

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 export const CHART: string = fileURLToPath(new URL('../../etc/helm/memdb', import.meta.url));
 export const MANIFEST: string = fileURLToPath(new URL('../../etc/kubernetes/memdb.yaml', import.meta.url));
 
-const HEADER = `# Three nodes on three machines and the manager, for any namespace. docs/kubernetes.md says how to connect.
+const HEADER = `# Three nodes on three machines and the manager, for any namespace. docs/reference/kubernetes.md says how to connect.
 # \`npm run manifest\` renders this file from the chart in etc/helm/memdb.
 #
 # Put in your image for registry.example/memdb, then:

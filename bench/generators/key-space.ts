@@ -1,7 +1,7 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
 import type { Placement } from './jobs.js';
 
-/** Sizes of all rows (docs/benchmarks.md). */
+/** Sizes of all rows (docs/reference/benchmarks.md). */
 export const KEY_BYTES = 16;
 export const VALUE_BYTES = 100;
 

@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto';
 import type { Credentials } from './jobs.js';
 import type { Opening } from './load-connection.js';
 
-/** The password that belongs to a client key (docs/redis.md). */
+/** The password that belongs to a client key (docs/reference/redis.md). */
 export function redisPassword({ secret }: Credentials): string {
   return createHmac('sha256', Buffer.from(secret, 'base64url')).update('memdb redis password').digest('base64url');
 }

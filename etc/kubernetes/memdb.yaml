@@ -1,4 +1,4 @@
-# Three nodes on three machines and the manager, for any namespace. docs/kubernetes.md says how to connect.
+# Three nodes on three machines and the manager, for any namespace. docs/reference/kubernetes.md says how to connect.
 # `npm run manifest` renders this file from the chart in etc/helm/memdb.
 #
 # Put in your image for registry.example/memdb, then:

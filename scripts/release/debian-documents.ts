@@ -4,11 +4,10 @@ import { dirname, join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { bundledPackages } from './bundled-packages.js';
 import { MAINTAINER } from './debian-control.js';
+import { copyManual } from './manual.js';
 import { APACHE_TERMS, noticesOf } from './notices.js';
 import { copy, readManifest, root } from './staging.js';
 
-/** The manual and the files that it shows. They lie as in the checkout, so that the links among them hold. */
-const MANUAL = ['README.md', 'CHANGELOG.md', 'SECURITY.md', 'CONTRIBUTING.md', 'docs', 'etc', 'protocol/PROTOCOL.md'];
 /** Files for other programs. They lie outside /usr/share/doc, which small systems leave out. */
 const MONITORING = ['prometheus', 'grafana'];
 
@@ -26,7 +25,7 @@ export function writeDocuments(staging: string): void {
   write('doc/memdb/copyright', `${readFileSync(join(root, 'LICENSE'), 'utf8')}\n${notices}`);
   write('doc/memdb/changelog.gz', changelog());
   write('man/man1/memdb.1.gz', manualPage());
-  for (const path of MANUAL) copy(path, join(staging, 'usr/share/doc/memdb', path));
+  copyManual(join(staging, 'usr/share/doc/memdb'));
   for (const name of MONITORING) copy(`etc/${name}`, join(staging, 'usr/share/memdb', name));
 }
 

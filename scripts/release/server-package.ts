@@ -1,5 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { copyManual } from './manual.js';
 import { writeNotices } from './notices.js';
 import { copy, inStaging, pack, readManifest } from './staging.js';
 
@@ -38,8 +39,7 @@ export function serverManifest(): object {
 export function packServer(target: string): void {
   inStaging((staging) => {
     copyProgram(staging);
-    copy('etc', join(staging, 'etc'));
-    copy('README.md', join(staging, 'README.md'));
+    copyManual(staging);
     pack(staging, serverManifest(), target);
   });
 }

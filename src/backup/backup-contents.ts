@@ -47,7 +47,7 @@ export interface BackupCounts {
   readonly counters: number;
 }
 
-/** The newest version of every key and counter in a part of a backup (docs/backup-format.md#restoring). */
+/** The newest version of every key and counter in a part of a backup (docs/design/backup-format.md#restoring). */
 export class BackupContents {
   readonly logs: BackupLogs;
   readonly counts: BackupCounts;

@@ -7,7 +7,7 @@ import { IDENTITY_FILE } from '../storage/recovery/identity-file.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { shellWord } from '../terminal/text-table.js';
 
-/** One segment file of a backup (docs/backup-format.md). */
+/** One segment file of a backup (docs/design/backup-format.md). */
 export interface BackupSegment {
   /** Path of the segment file, relative to the backup's directory. */
   readonly file: string;

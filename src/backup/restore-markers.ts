@@ -27,7 +27,7 @@ interface MarkerOptions {
   readonly existing: ExistingKeysPolicy;
 }
 
-/** The markers with which one restore keeps clients out of atomic databases (docs/backup-format.md#atomic-databases). */
+/** The markers with which one restore keeps clients out of atomic databases (docs/design/backup-format.md#atomic-databases). */
 export class RestoreMarkers {
   readonly #options: MarkerOptions;
   readonly #backup: string;

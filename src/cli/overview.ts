@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 /** What each command is for, by task. */
-const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   'Set up and run': {
     dev: 'run a development cluster',
     init: "write a cluster's files",

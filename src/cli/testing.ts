@@ -10,7 +10,7 @@ import { formatAddress } from '../ports/address.js';
 import type { Address } from '../ports/transport.js';
 import { redisUrl } from '../provisioning/redis-url.js';
 
-/** `@memdb/server/testing`: real clusters for the tests of an application (docs/client.md#testing). Its types import nothing. */
+/** `@memdb/server/testing`: real clusters for the tests of an application (docs/guide/first-program.md#test-your-program). Its types import nothing. */
 
 export interface ClusterOptions {
   /** From 1, the default, to 24. */

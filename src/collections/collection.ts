@@ -16,7 +16,7 @@ import { type LeafValue, PageBodyBuilder, PageBodyParser, sized, TreeNode, varin
  */
 const INLINE_STORED_REPLY_BYTES_MAX = 32;
 
-/** Roots: the stored values of collections (docs/log-format.md#collections). */
+/** Roots: the stored values of collections (docs/design/log-format.md#collections). */
 
 /** What the root of an atomic database says about its keys, as they are after the journal. All 0 for other types. */
 export interface DatabaseFacts {

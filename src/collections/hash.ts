@@ -7,7 +7,7 @@ export const EXPIRIES_PREFIX: string = '\xff'.repeat(8);
 const [BY_TIME, BY_FIELD] = [`${EXPIRIES_PREFIX}e`, `${EXPIRIES_PREFIX}f`];
 
 /**
- * The tree of a hash (docs/log-format.md#collections). Its fields have the ranks below `count`, and are named by their
+ * The tree of a hash (docs/design/log-format.md#collections). Its fields have the ranks below `count`, and are named by their
  * keys in the tree. It knows no clock. An expiry is Unix milliseconds, or 0 for never. Hot path.
  */
 export class Hash {

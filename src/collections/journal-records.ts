@@ -22,7 +22,7 @@ interface Cut {
   readonly isAfterKeyRecord: boolean;
 }
 
-/** The records that a journal has got since the last round (docs/log-format.md#journals). Hot path. */
+/** The records that a journal has got since the last round (docs/design/log-format.md#journals). Hot path. */
 export class JournalRecords extends ByteWriter {
   /** Writes long values as pages at once. Undefined in a cluster format whose journals must hold the values themselves. */
   writer: PageWriter | undefined = undefined;

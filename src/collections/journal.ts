@@ -6,7 +6,7 @@ import type { PageWriter } from './page-writer.js';
 import type { Tree } from './tree.js';
 import { CHILDLESS_PAGE_PREFIX, type LeafValue, malformed, PageBodyBuilder, PageBodyParser } from './tree-node.js';
 
-/** The pages of a journal, and the edits of trees in them (docs/log-format.md#journals). */
+/** The pages of a journal, and the edits of trees in them (docs/design/log-format.md#journals). */
 
 /** The first byte of a page's contents. The records of a `part` go on in the next page. */
 const PageKind = { list: 'L', part: 'P', records: 'R' } as const;

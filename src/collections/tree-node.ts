@@ -2,7 +2,7 @@ import { CHILD_COUNT_BYTES, encodeLittleEndianAsLatin1, PAGE_NAME_BYTES, wordOf 
 import { PAGE_INLINE_VALUE_BYTES_MAX } from './limits.js';
 
 /**
- * The nodes of a collection's tree, and their encoding (docs/log-format.md#collections). All keys, values and encodings
+ * The nodes of a collection's tree, and their encoding (docs/design/log-format.md#collections). All keys, values and encodings
  * are text with one character for each byte, so that they compare like bytes.
  */
 

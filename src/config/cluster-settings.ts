@@ -51,12 +51,16 @@ const schema = {
     kind.oneOf('debug', 'info', 'warn', 'error'),
     'lowest level that is logged',
   ),
-  tracedEvery: setting('log.sample', kind.integer(1, 1_000_000), 'one operation in this many is traced'),
-  slowOperationMs: setting('log.slow', kind.durationMs(1, 60_000), 'traced operations that take longer are logged'),
+  tracedEvery: setting('log.sample', kind.integer(1, 1_000_000), 'one operation in this many is traced; 64 by default'),
+  slowOperationMs: setting(
+    'log.slow',
+    kind.durationMs(1, 60_000),
+    'traced operations that take longer are logged; 100ms by default',
+  ),
   transferBytesPerSecond: setting(
     'transfer.rate',
     kind.bytes(64 * KiB, 64 * GiB, 'no bound'),
-    'limit on the partition data that each node receives, in bytes per second',
+    'limit on the partition data that each node receives, in bytes per second; 32MiB by default',
   ),
 };
 
@@ -83,7 +87,7 @@ function findSetting(name: string): ClusterSetting<unknown> | undefined {
 /** Name and description of every cluster-wide setting. Of the atomic databases it has the first, and those in `set`. */
 export function clusterSettingNames(
   set: readonly { readonly name: string }[] = [],
-): readonly { readonly name: string; readonly help: string }[] {
+): readonly ClusterSetting<unknown>[] {
   const names = ['database.16.eviction', 'database.16.max_memory', ...set.map(({ name }) => name)];
   const numberOf = (name: string): number => parseDatabaseSetting(name)?.database ?? 0;
   const ofDatabases = [...new Set(names)].filter(numberOf).sort((one, other) => numberOf(one) - numberOf(other));

@@ -1,4 +1,4 @@
-/** The formula for the memory of a server (docs/sizing.md#memory). The Helm chart repeats it. */
+/** The formula for the memory of a server (docs/reference/sizing.md#memory). The Helm chart repeats it. */
 
 /** For buffers that wait to be freed. */
 const FACTOR = 1.5;

@@ -43,7 +43,7 @@ export type TimedRequest = Pick<SlowRequest, 'key' | 'operation' | 'stages' | 'e
 
 /**
  * What the clients of this node do: who is connected, which keys are hot, and which requests were slow
- * (docs/inspection.md). An operation counts at the node that its client has sent it to.
+ * (docs/reference/monitoring.md). An operation counts at the node that its client has sent it to.
  */
 export class Inspection {
   readonly slowLog: SlowLog = new SlowLog();

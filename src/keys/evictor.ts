@@ -140,7 +140,7 @@ export class Evictor {
     if (limits.memoryBytesMax === 0) return;
     telemetry.gauge(
       'eviction_ceiling_bytes',
-      'What may be held before keys are evicted.',
+      'What may be held before keys are evicted. Far below max_memory, compaction is behind.',
       () => this.#evictionThresholdBytes,
     );
   }

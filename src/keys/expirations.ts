@@ -34,7 +34,8 @@ export class Expirations {
   add(database: number, keys: number): void {
     let counter = this.#byDatabase.get(database);
     if (counter === undefined) {
-      const help = 'Keys that have expired. Only one node counts each.';
+      const help =
+        'Keys that have expired. Only one node counts each. In databases 0 to 15 it does so when the key is purged or overwritten.';
       counter = this.#telemetry.counter('expirations_total', help, { database });
       this.#byDatabase.set(database, counter);
     }

@@ -2,7 +2,7 @@ import { counterHash, keyHash, readCounter, writeCounter } from '@memdb/protocol
 import { ENTRY_ID_BYTES, isEntryKind, RecordKind } from './record.js';
 
 /**
- * The record of one entry of a counter (docs/log-format.md). A counter has an entry for each node and generation that
+ * The record of one entry of a counter (docs/design/log-format.md). A counter has an entry for each node and generation that
  * added to it; only that node ever raises the sums of its entry, each time with a newer stamp. So of two records of an
  * entry the one with the newer stamp has both sums at least as large, or a later expiry, and keeping the newest merges them.
  * A removal has the same form.

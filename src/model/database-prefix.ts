@@ -10,6 +10,6 @@ export {
 
 /**
  * While an atomic database has a key of this name, a restore has not finished it, and it refuses commands
- * (docs/backup-format.md#atomic-databases). One character stands for each byte.
+ * (docs/design/backup-format.md#atomic-databases). One character stands for each byte.
  */
 export const RESTORE_MARKER = '\xffmemdb-restoring';

@@ -10,7 +10,7 @@ import {
 import { isWellFormedPageBody, PAGE_KEY_BYTES } from './page.js';
 
 /**
- * The record: the unit of the log in memory, on disk and on the wire (docs/log-format.md). Little-endian, 4-byte
+ * The record: the unit of the log in memory, on disk and on the wire (docs/design/log-format.md). Little-endian, 4-byte
  * aligned:
  *
  *      0 u32 lsnLow       low half of the record's LSN

@@ -10,7 +10,7 @@ import { collectionRootOffset, serialStateOffset } from './serial-record.js';
 /** Less than this is not worth a round. It is more than a round that forgets leaves behind. */
 const FORGETTABLE_BYTES_MIN = 512;
 
-/** The second byte of each mark that may follow the summary of a root (docs/log-format.md#collections). */
+/** The second byte of each mark that may follow the summary of a root (docs/design/log-format.md#collections). */
 const Mark = { buckets: 0xfd, fieldTimes: 0xfe, journal: 0xff } as const;
 const MARK_BYTES = 6;
 

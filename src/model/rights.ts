@@ -15,7 +15,7 @@ import { PrefixList } from './prefix-list.js';
 /** The right to write includes the right to read. */
 export type Access = 'read' | 'write';
 
-/** The fields of a client key in the keys file that restrict it (docs/rights.md). */
+/** The fields of a client key in the keys file that restrict it (docs/reference/rights.md). */
 export interface Grants {
   readonly read?: readonly string[] | undefined;
   readonly write?: readonly string[] | undefined;

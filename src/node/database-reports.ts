@@ -98,10 +98,13 @@ export function registerDatabaseGauges(node: NodeParts, telemetry: Telemetry, wa
     const gauge = (name: string, help: string, read: () => number | null | undefined): void =>
       telemetry.gauge(name, help, () => read() ?? undefined, { database });
     const report = (): DatabaseReport | undefined => reportAtomicDatabase(node, database);
-    gauge('database_keys', 'Keys of a Redis database that this node holds.', () =>
-      isAtomicDatabase(database)
-        ? report()?.keys
-        : node.store?.census.countsByDatabase(wallMs())[database].keys || null,
+    gauge(
+      'database_keys',
+      'Keys of a Redis database that this node holds. For an atomic one, take the largest of all nodes.',
+      () =>
+        isAtomicDatabase(database)
+          ? report()?.keys
+          : node.store?.census.countsByDatabase(wallMs())[database].keys || null,
     );
     if (!isAtomicDatabase(database)) continue;
     gauge(

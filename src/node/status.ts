@@ -137,7 +137,11 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
     'Serial keys without a value that wait for their purge.',
     () => store.serial.tombstones,
   );
-  telemetry.gauge('expired_keys', 'Expired values that still take memory.', () => store.expired.count);
+  telemetry.gauge(
+    'expired_keys',
+    'Expired values that still take memory. The count may be two minutes old for each million keys.',
+    () => store.expired.count,
+  );
   telemetry.gauge('accounted_bytes', 'Memory that max_memory counts.', () => store.stats().accountedBytes);
   const records = 'Bytes of records, in memory and in the log alike: live ones, and dead ones that compaction frees.';
   telemetry.gauge('record_bytes', records, () => store.stats().liveBytes, { use: 'live' });

@@ -122,7 +122,8 @@ export class Zones {
       return ms !== undefined && Number.isFinite(ms) ? ms / 1000 : undefined;
     };
     telemetry.gauge('zone_round_trip_seconds', 'Round-trip time to another zone.', readSeconds, { to: zone });
-    const help = 'Bytes between zones on the connections that this node opened to other nodes.';
+    const help =
+      'Bytes between zones on the connections that this node opened to other nodes. TCP and TLS overhead does not count.';
     return {
       sent: telemetry.counter('cross_zone_bytes_total', help, { from: this.#ownZone, to: zone }),
       received: telemetry.counter('cross_zone_bytes_total', help, { from: zone, to: this.#ownZone }),

@@ -80,7 +80,8 @@ export class FailureCounts {
     let counter = this.#counters.get(key);
     if (counter === undefined) {
       const labels = { operation, code, outcome };
-      const help = 'Requests of clients that were answered with an error; of a batch, each item.';
+      const help =
+        'Requests of clients that were answered with an error; of a batch, each item. Reads that found a collection do not count.';
       counter = this.#telemetry.counter('operations_failed_total', help, labels);
       this.#counters.set(key, counter);
     }

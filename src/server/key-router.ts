@@ -89,7 +89,7 @@ const SCRATCH_KEY_SPAN = new Span();
  * round, or to another node.
  *
  * The operations of one session (a connection) on one key take effect in the order in which they came
- * (docs/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `KeyQueue`, and
+ * (docs/reference/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `KeyQueue`, and
  * begins at the end of a turn once nothing blocks it. So does a write for which eviction has yet to free memory.
  *
  * Invariant: an operation is forwarded again only in an epoch that is not older than its sender's, and waits here until

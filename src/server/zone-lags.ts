@@ -24,7 +24,7 @@ export interface ZoneLagsOptions {
   readonly pulls: Pick<MissingPageFetcher, 'unfinished'>;
 }
 
-/** How far each zone is behind, as this node sees it (docs/regions.md#watch-the-lag). */
+/** How far each zone is behind, as this node sees it (docs/reference/regions.md#watch-the-lag). */
 export class ZoneLags {
   readonly #options: ZoneLagsOptions;
   #topology!: WireTopology;
@@ -54,7 +54,7 @@ export class ZoneLags {
         this.#zones.filter((summary) => summary.zone === zone).map(figure)[0];
       telemetry.gauge(
         'zone_lag_seconds',
-        'Age of the oldest write that this zone may lack.',
+        'Age of the oldest write that this zone may lack. Take the largest of all nodes.',
         read((one) => this.#secondsOf(one)),
         { of: zone },
       );

@@ -56,7 +56,10 @@ export class Watches {
     this.pages = new LogPages(options);
     this.logs = new MemberLogs({ ...options, pages: this.pages });
     const gaps = telemetry.counter('watch_gaps_total', 'Watches that could not resume from their tokens.');
-    const keysRead = telemetry.counter('watch_reads_total', 'Keys that were read for watchers.');
+    const keysRead = telemetry.counter(
+      'watch_reads_total',
+      'Keys that were read for watchers. They count as gets too.',
+    );
     this.#answers = new WatchReplies(replies, turn, new WatchTokens(topology), gaps);
     const shared = { ...options, logs: this.logs, answers: this.#answers, keysRead };
     const { key, counter } = Namespace;

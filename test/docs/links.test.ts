@@ -1,7 +1,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import test from 'ava';
-import { files, pages, read, repository } from './repository-files.js';
+import { MANUAL } from '../../scripts/release/manual.js';
+import { anchorOf, files, pages, read, repository } from './repository-files.js';
 
 interface Link {
   readonly from: string;
@@ -9,15 +10,10 @@ interface Link {
   readonly heading: string | undefined;
 }
 
-/** The anchors of a page's headings, as GitHub generates them. */
+/** The anchors of a page's headings. */
 function headings(page: string): string[] {
   const outsideOfCode = read(page).replace(/^```[\s\S]*?^```/gm, '');
-  return [...outsideOfCode.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>
-    text
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}_ -]/gu, '')
-      .replaceAll(' ', '-'),
-  );
+  return [...outsideOfCode.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) => anchorOf(text));
 }
 
 /** Links of a page to files of this repository, relative to the page. */
@@ -36,13 +32,13 @@ function filesOfPage(from: string): Link[] {
   });
 }
 
-/** The pages, headings and tests that comments refer to, relative to the repository root. */
+/** The pages, headings and tests that any text names, relative to the repository root or to the installed manual. */
 function linksOfSource(from: string): Link[] {
-  const named = /(?<![\w./-])((?:docs|protocol|test)\/[\w./-]+\.(?:md|test\.ts))(?:#([\w-]+))?/g;
+  const named = /(?:(?<![\w./-])|(?<=doc\/memdb\/))((?:docs|protocol|test)\/[\w./-]+\.(?:md|test\.ts))(?:#([\w-]+))?/g;
   return [...read(from).matchAll(named)].map(([, file = '', heading]) => ({ from, file, heading }));
 }
 
-const sources = files.filter((path) => /\.(ts|js|svelte|toml|service)$/.test(path));
+const sources = files.filter((path) => !/\.(png|jar|class)$/.test(path));
 
 function broken(links: readonly Link[]): string[] {
   const known = new Map(pages.map((page) => [page, headings(page)]));
@@ -74,13 +70,25 @@ test('links lead from the README to every page of the manual', (t) => {
   );
 });
 
+test('the links of the manual also hold in the packages', (t) => {
+  const isShipped = (file: string): boolean => MANUAL.some((path) => `${file}/`.startsWith(`${path}/`));
+  t.deepEqual(
+    pages
+      .filter(isShipped)
+      .flatMap(linksOfPage)
+      .filter(({ file }) => !isShipped(file)),
+    [],
+  );
+  t.deepEqual(linksOfPage('clients/typescript/README.md'), [], 'the client ships this page alone');
+});
+
 test('files and folders mentioned in the docs exist', (t) => {
   const links = pages.flatMap(filesOfPage);
   t.true(links.length > 20);
   t.deepEqual(broken(links), []);
 });
 
-test('pages, headings and tests mentioned in comments exist', (t) => {
+test('pages, headings and tests mentioned in comments, messages, help, alerts and the chart exist', (t) => {
   const links = sources.flatMap(linksOfSource);
   t.true(links.length > 50);
   t.deepEqual(broken(links), []);

@@ -1,11 +1,11 @@
 import test, { type ExecutionContext } from 'ava';
-import { Command } from 'commander';
-import { commandsFor } from '../../src/cli/command-table.js';
-import type { CliContext } from '../../src/cli/context/cli-context.js';
+import type { Command } from 'commander';
+import { FINE_POINTS } from '../../src/cli/fine-points.js';
 import { clusterSettingNames } from '../../src/config/cluster-settings.js';
 import { nameOf } from '../../src/config/load-config.js';
 import { settings } from '../../src/config/schema.js';
 import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { commandLine, commandsBelow } from './reference/commands.js';
 import { files, pages, read } from './repository-files.js';
 
 /** Checks the first group of each match of `pattern` in the pages. */
@@ -16,13 +16,6 @@ function checkQuoted(t: ExecutionContext, pattern: RegExp, exists: (name: string
     quoted.filter(({ name }) => !exists(name)),
     [],
   );
-}
-
-async function commandLine(): Promise<Command> {
-  const program = new Command('memdb');
-  // Only a command that runs uses its context.
-  for (const register of await commandsFor([])) register(program, {} as CliContext);
-  return program;
 }
 
 /** Whether the words name existing subcommands and options. */
@@ -41,7 +34,7 @@ test('the source files that pages name without their whole path exist', (t) => {
 
 test('the classes, methods and constants that the design pages name are in the code', (t) => {
   const sources = files.filter((path) => /(^|\/)src\/.*\.ts$/.test(path)).map(read);
-  const design = pages.filter((page) => page.startsWith('docs/design/'));
+  const design = pages.filter((page) => page.startsWith('docs/design/') && page !== 'docs/design/testing.md');
   const exists = (name: string): boolean => {
     const words = name.split(/\.#?/).map((word) => new RegExp(`\\b${word}\\b`));
     return sources.some((text) => words.every((word) => word.test(text)));
@@ -54,13 +47,13 @@ test('the command lines in pages use existing commands and options', async (t) =
   checkQuoted(t, /(?:^ *|`|npx |sudo |-- )memdb ([a-z][^`#|;)\n]*)/gm, (line) => accepts(program, line.split(/ +/)));
 });
 
-test('docs/cli.md names every command', async (t) => {
-  const text = read('docs/cli.md');
-  const names = (await commandLine()).commands.map((command) => command.name());
-  t.deepEqual(
-    names.filter((name) => !new RegExp(`(\`|memdb )${name}[\` ]`).test(text)),
-    [],
-  );
+test('the fine points of the help belong to existing commands, and name existing options', async (t) => {
+  const commands = new Map(commandsBelow(await commandLine()));
+  const options = ['--json', ...[...commands.values()].flatMap((command) => command.options.map(({ long }) => long))];
+  for (const [name, text] of Object.entries(FINE_POINTS)) {
+    t.true(commands.has(name), name);
+    for (const [option] of text.matchAll(/--[a-z-]+/g)) t.true(options.includes(option), `${name}: ${option}`);
+  }
 });
 
 test('the npm scripts that pages name exist', (t) => {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
-const FOLDERS = 'src protocol ring clients clustermanager test bench scripts bin etc examples docs'.split(' ');
+const FOLDERS = 'src protocol ring clients clustermanager test bench scripts bin etc examples docs .ci'.split(' ');
 const NOT_OURS = /(^|\/)(node_modules|dist)(\/|$)/;
 
 function filesBelow(folder: string): string[] {
@@ -27,3 +27,11 @@ export const files: string[] = [
   ...FOLDERS.flatMap(filesBelow),
 ];
 export const pages: string[] = files.filter((path) => path.endsWith('.md'));
+
+/** The anchor of a heading, as GitHub generates it. */
+export function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}_ -]/gu, '')
+    .replaceAll(' ', '-');
+}

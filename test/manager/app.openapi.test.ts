@@ -43,7 +43,7 @@ test('the OpenAPI document is valid and gives each operation an id, errors and a
 });
 
 test('the manual documents every query option and body field of the REST API', async (t) => {
-  const pages = ['manager', 'http'].map((name) => new URL(`../../../docs/${name}.md`, import.meta.url));
+  const pages = ['manager', 'http'].map((name) => new URL(`../../../docs/reference/${name}.md`, import.meta.url));
   const text = pages.map((page) => readFileSync(page, 'utf8')).join('');
   const { paths } = await documentOf(managerApp({}));
   const names = Object.values(paths)

@@ -23,7 +23,7 @@ function hexBlocks(): Uint8Array[] {
   });
 }
 
-test('the worked example of docs/log-format.md is what the code writes', (t) => {
+test('the worked example of docs/design/log-format.md is what the code writes', (t) => {
   const world = new StorageWorld(1);
   world.untilAdmitted();
   world.store.putMeta('lease', new Uint8Array([0, 0, 0, 1]));

@@ -290,7 +290,9 @@ export class Client {
   /**
    * Compare-and-set: sets `key` to `next` if its value is `expected`, and returns whether it did. Undefined stands for
    * an absent key, so `next` undefined deletes it. Linearizable. From then on the key is a serial key
-   * (managed by Paxos; see `docs/serial.md`).
+   * (managed by Paxos; see `docs/reference/serial.md`).
+   *
+   * Like `set`, it removes the expiry of the key unless the options give one.
    *
    * @example while (!(await db.cas('lock', undefined, 'mine'))) await delay();
    */
@@ -375,6 +377,8 @@ export class Client {
    * Reads `key` from several replicas, and returns the newest version along with each replica's answer. Fails with
    * `unavailable` or `timeout` if fewer than `replies` answer.
    *
+   * For a serial key, only a majority is awaited.
+   *
    * @example const { value, agreed, responses } = await db.quorumGet('user:1', { replies: 'all' });
    */
   quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult> {
@@ -451,6 +455,9 @@ export class Client {
   /**
    * Like `keys`, but yields `{ key, value }`, and leaves out collections. The result has a `cursor`, from which a later call goes on.
    *
+   * The cursor works in any process, and is undefined at the end. If an atomic database has grown sixteenfold
+   * meanwhile, the later call may repeat up to 1,000 entries.
+   *
    * @example for await (const { key, value } of db.entries({ prefix: 'user:' })) console.log(key, value);
    */
   entries(options?: EntriesOptions): EntryScan {
@@ -459,7 +466,7 @@ export class Client {
 
   /**
    * Iterates over the keys in the order of their bytes, with their values. Each is as a quorum `get` would find it. The result has a
-   * `cursor`, from which a later call goes on. `timeoutMs` applies to each page (`docs/ranges.md`).
+   * `cursor`, from which a later call goes on. `timeoutMs` applies to each page (`docs/reference/ranges.md`).
    *
    * @example for await (const { key, value } of db.range({ prefix: 'order:7:', reverse: true, limit: 20 })) console.log(key, value);
    */
@@ -604,7 +611,7 @@ export class Client {
 
   /**
    * Waits for the lock `name`, behind those who asked earlier. The lock is the key of that name. It renews its lease
-   * until it is released, or lost (`docs/locks.md`).
+   * until it is released, or lost (`docs/reference/locks.md`).
    *
    * @example await using lock = await db.lock('report', { leaseMs: 10_000 });
    */
@@ -651,6 +658,8 @@ export class Client {
   /**
    * Switches to another access key of the same role, for a key rotation. Each connection stays in use until its
    * replacement is ready, and is kept if its node refuses the new key. Of a URL, only the access key counts.
+   *
+   * Handles of `atomic()` follow the new key. A call after the change may overtake one from before it.
    *
    * @example db.useKey('memdb://KEYID:SECRET@10.0.0.1:10000');
    */

@@ -19,9 +19,14 @@ export interface TlsOptions {
   readonly rejectUnauthorized?: boolean | undefined;
 }
 
-/** The options of `connect`. Every one has a default; see `docs/client.md`. */
+/** The options of `connect`. Every one has a default; see `docs/reference/client.md`. */
 export interface ClientOptions {
-  /** Milliseconds an operation may take, retries included. Default 2,000. */
+  /**
+   * Milliseconds an operation may take, retries included. Default 2,000.
+   *
+   * A slow read may begin anew at another replica, so give it twice the time that it needs. A node allows at most
+   * thirty times its `limits.request_timeout`, which makes a minute by default.
+   */
   readonly timeoutMs?: number;
   /** The default consistency of operations, except adds to counters. Default `quorum`. */
   readonly consistency?: ConsistencyLevel;
@@ -36,6 +41,8 @@ export interface ClientOptions {
   readonly connectTimeoutMs?: number;
   /**
    * Number of pipelined connections to each node, 1 to 16. Default 1. Writes to one key always use the same connection.
+   *
+   * Further connections rarely help, and locks have their own.
    */
   readonly connectionsPerNode?: number;
   /** Most unanswered requests per connection, 1 to 32,768. Default 4,096. Further operations wait in the client. */
@@ -60,7 +67,12 @@ export interface ConnectOptions extends ClientOptions {
   readonly key: { readonly id: string; readonly secret: string | Uint8Array };
 }
 
-/** Options that every operation accepts. */
+/**
+ * Options that every operation accepts.
+ *
+ * A call ignores the options of other calls, so that a program can share one object of options. Where that could
+ * mislead, the client emits one process warning of the type `MemDbWarning`.
+ */
 export interface OperationOptions {
   /** Milliseconds this operation may take, retries included. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
@@ -122,7 +134,11 @@ export interface WatchOptions {
    * `gap`, a `put` for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
    */
   readonly from?: string | null | undefined;
-  /** Watches counters instead of keys. Their values arrive as decimal strings. */
+  /**
+   * Watches counters instead of keys. Their values arrive as decimal strings.
+   *
+   * A `put` has stamp 0, and the next expiry of an add as `expiresAt`. A counter that is gone is a `delete`.
+   */
   readonly counters?: boolean | undefined;
   /**
    * Reports a written collection or stream as a `put` that has `collection` and no `value`. By default it is a

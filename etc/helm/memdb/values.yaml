@@ -1,4 +1,4 @@
-# The values of the MemDB chart. docs/kubernetes.md of MemDB explains how to install, grow, shrink and upgrade.
+# The values of the MemDB chart. docs/reference/kubernetes.md of MemDB explains how to install, grow, shrink and upgrade.
 
 image:
   # Yours: MemDB publishes no image. The Dockerfile is in etc/docker.
@@ -79,7 +79,7 @@ zones:
 # restarts. It should be as long as the cluster's DNS caches an answer.
 readinessDelaySeconds: 30
 
-# The CronJob NAME-backup, which exists once there is a target. docs/backups.md of MemDB explains backups.
+# The CronJob NAME-backup, which exists once there is a target. docs/reference/backups.md of MemDB explains backups.
 backup:
   # s3://BUCKET/PREFIX, or /backup with existingClaim.
   target: ""

@@ -1,6 +1,6 @@
 import { BACKUP_FORMAT, type BackupManifest, type BackupNode, copyName } from '../backup-manifest.js';
 
-/** The manifests and names of restore points (docs/backup-format.md#restore-points). */
+/** The manifests and names of restore points (docs/design/backup-format.md#restore-points). */
 
 /** A range of a segment, stored as an object that never changes. */
 export interface SegmentPart {

@@ -158,7 +158,7 @@ export class ClusterFolder {
     const text = Buffer.from(this.#io.readFileIfExists(join(this.#path, PLAN_FILE)) ?? []).toString();
     const plan = parsePlan(text);
     if (plan !== undefined) return plan;
-    const message = `${join(this.#path, PLAN_FILE)} is missing or damaged: --to must name the folder that memdb init wrote. If that is lost, see "Replace the authority" in docs/production.md`;
+    const message = `${join(this.#path, PLAN_FILE)} is missing or damaged: --to must name the folder that memdb init wrote. If that is lost, see docs/reference/tls.md#replace-the-authority`;
     throw new CliError('no-cluster', ExitCode.failed, message);
   }
 

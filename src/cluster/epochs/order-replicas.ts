@@ -1,7 +1,7 @@
 import { serverOf, type WireNode } from '@memdb/protocol';
 import type { ReplicaTable } from './epoch-roles.js';
 
-/** The name by which an operator marks a zone as afar (docs/regions.md). */
+/** The name by which an operator marks a zone as afar (docs/reference/regions.md). */
 const STANDBY_ZONE = /standby/i;
 
 /** The partitions that have the same replicas. */

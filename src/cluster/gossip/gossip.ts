@@ -80,9 +80,13 @@ export class Gossip {
     this.#sentMessages = telemetry.counter('gossip_sent_total', `Messages ${help}.`);
     this.#receivedBytes = telemetry.counter('gossip_received_bytes_total', `Bytes ${help}.`);
     this.#receivedMessages = telemetry.counter('gossip_received_total', `Messages ${help}.`);
-    telemetry.gauge('gossip_health', 'Local health score of this node, from 0 (healthy) to 8.', () => {
-      return this.swim.health.score;
-    });
+    telemetry.gauge(
+      'gossip_health',
+      'Local health score of this node, from 0 (healthy) to 8. It rises while the node is too slow for its probes.',
+      () => {
+        return this.swim.health.score;
+      },
+    );
     for (const state of MEMBER_STATES) {
       const read = (): number => this.#allMembers().filter(({ claim }) => claim.state === state).length;
       telemetry.gauge('gossip_members', 'Members that gossip knows, this node included, by state.', read, { state });

@@ -7,7 +7,7 @@ import { HASH_END } from './name-hash.js';
 
 const BUCKETS_PER_GROUP = 128;
 
-/** The buckets of an atomic database in the order of their hashes. Together they have all hashes (docs/log-format.md#buckets). */
+/** The buckets of an atomic database in the order of their hashes. Together they have all hashes (docs/design/log-format.md#buckets). */
 export class Directory {
   readonly buckets: Bucket[] = [new Bucket(0, HASH_END, Number.POSITIVE_INFINITY)];
   /** The start of each bucket, so that a search touches no other bucket. */

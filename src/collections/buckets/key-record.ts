@@ -6,7 +6,7 @@ import type { PageReader } from '../page-reader.js';
 import { Tree } from '../tree.js';
 import { CHILDLESS_PAGE_PREFIX, PageBodyBuilder, PageBodyParser, type TreeNode, varint } from '../tree-node.js';
 
-/** The record of one key, as buckets and journals have it (docs/log-format.md#buckets). Hot path. */
+/** The record of one key, as buckets and journals have it (docs/design/log-format.md#buckets). Hot path. */
 
 export const KEY_RECORD_HEAD_BYTES = 28;
 /** The offsets of the fields after the checksum. The upper bits of the two numbers hold the kind and the value's length. */

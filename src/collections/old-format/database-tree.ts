@@ -31,7 +31,7 @@ export function bytesInTree(name: string, entry: Entry): number {
   return indexBytes + 1 + name.length + entry.bytes + (entry.tree === undefined ? FIELDS_BYTES : 0);
 }
 
-/** The keys of an atomic database of cluster format 3 or 4, as its last checkpoint has written them (docs/log-format.md#atomic-databases). */
+/** The keys of an atomic database of cluster format 3 or 4, as its last checkpoint has written them (docs/design/log-format.md#atomic-databases). */
 export class DatabaseTree {
   readonly #pages: PageReader;
   readonly #tree: Tree;

@@ -126,7 +126,10 @@ export class Ranges {
     this.#promotion = options.topology.promotion?.epoch;
     this.#metrics = {
       listings: telemetry.counter('range_listings_total', 'Lists of names that this node has asked replicas for.'),
-      reads: telemetry.counter('range_reads_total', 'Keys of ranges that took a read of their own.'),
+      reads: telemetry.counter(
+        'range_reads_total',
+        'Keys of ranges that took a read of their own. They count as gets too.',
+      ),
     };
   }
 

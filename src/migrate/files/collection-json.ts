@@ -14,7 +14,7 @@ import { streamIdOf, TYPE_CODECS } from '../codecs/type-codecs.js';
 import { type CollectionPart, type Element, isPartType } from '../collection-part.js';
 import { GROUPS_ADVICE, groupsFromJson, groupsToJson, namesInGroups } from './groups-json.js';
 
-/** A part of a collection as members of a JSON object (docs/cli.md#import-and-export). */
+/** A part of a collection as members of a JSON object (docs/design/export-format.md). */
 
 type PartContent = Pick<CollectionPart, 'type' | 'elements' | 'number' | 'hasMore' | keyof StreamState>;
 

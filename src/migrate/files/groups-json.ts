@@ -2,7 +2,7 @@ import { parseExpiresAtMs } from '@memdb/protocol';
 import type { ConsumerGroup, PendingEntry } from '../../rdb/values.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 
-/** The consumer groups of a stream as JSON (docs/cli.md#import-and-export). */
+/** The consumer groups of a stream as JSON (docs/design/export-format.md). */
 
 export const GROUPS_ADVICE =
   'its groups must be a list such as [{"name":"g","lastId":"1-0","consumers":["c"],"pending":[["1-0","c","2027-01-31T12:00:00Z",1]]}]';

@@ -45,7 +45,7 @@ function refuse(message: string): never {
   throw new CliError('usage', ExitCode.usage, message);
 }
 
-/** Parses `redis://user:password@host:port/database?ca=FILE`, and the other forms of docs/moving-from-redis.md. */
+/** Parses `redis://user:password@host:port/database?ca=FILE`, and the other forms that `memdb import --help` lists. */
 export function parseRedisUrl(text: string, options: AddressOptions): RedisAddress {
   const { scheme, url, pairs } = splitUrl(text.trim());
   const path = SOCKET_SCHEME.test(scheme) ? decodePercentEscapes(url.pathname) : undefined;

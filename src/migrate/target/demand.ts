@@ -10,7 +10,7 @@ import { KeyHasher } from '../key-hasher.js';
 
 /** What a node needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 40;
-/** This includes the proposer's index, and the journal (docs/sizing.md). */
+/** This includes the proposer's index, and the journal (docs/reference/sizing.md). */
 const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
 const COUNTER_OVERHEAD_BYTES = 160;

@@ -15,7 +15,7 @@ const UNCOMPRESSED_FLAG = 0x80000000;
 /** Limit for the uncompressed size of a file; equal to the maximum size of a log segment. */
 const CONTENT_BYTES_MAX: number = 2 ** 30;
 
-/** Compresses `content` into the bytes of a compressed file (docs/log-format.md, "Compressed files"). */
+/** Compresses `content` into the bytes of a compressed file (docs/design/log-format.md, "Compressed files"). */
 export function compressImage(content: Uint8Array, codec: BlockCodec): Uint8Array {
   const blocks = Math.ceil(content.length / BLOCK_BYTES);
   const image = new Uint8Array(HEADER_BYTES + blocks * BLOCK_HEADER_BYTES + content.length);

@@ -49,7 +49,10 @@ export class Traffic {
   constructor(telemetry: Telemetry) {
     this.#telemetry = telemetry;
     // Prometheus sees no increase in the first value of a series, so an alert needs one that exists from the start.
-    this.#crossSlots = telemetry.counter('redis_crossslot_errors_total', 'CROSSSLOT errors that Redis clients got.');
+    this.#crossSlots = telemetry.counter(
+      'redis_crossslot_errors_total',
+      'CROSSSLOT errors that Redis clients got. Their programs need an application.',
+    );
     this.#errorsMetric(0, UNKNOWN_COMMAND, 'ERR');
     this.#commandsMetric(0, UNKNOWN_COMMAND);
     this.of(0);

@@ -35,8 +35,10 @@ export class AntiEntropy {
     this.#options = options;
     const { topology, telemetry } = options;
     this.#counters = antiEntropyMetrics(telemetry);
-    telemetry.gauge('audit_differing_partitions', 'Partitions that differ from a peer and are being repaired.', () =>
-      this.peers.reduce((sum, peer) => sum + (peer?.differing ?? 0), 0),
+    telemetry.gauge(
+      'audit_differing_partitions',
+      'Partitions that differ from a peer and are being repaired. It should return to 0.',
+      () => this.peers.reduce((sum, peer) => sum + (peer?.differing ?? 0), 0),
     );
     this.onEpoch(topology);
     this.#tick();

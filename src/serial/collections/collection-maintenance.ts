@@ -52,8 +52,10 @@ export class CollectionMaintenance {
     this.#startedMs = options.turn.nowMs;
     this.#rootKeys = allRootKeys(options.hashSeed);
     const { collections } = options.commands;
-    options.telemetry.gauge('journal_replay_steps', 'The work of replaying the journals that this node writes.', () =>
-      collections.journals.reduce((sum, journal) => sum + journal.successorFuel, 0),
+    options.telemetry.gauge(
+      'journal_replay_steps',
+      'The work of replaying the journals that this node writes. The higher it is, the longer their keys pause if it dies.',
+      () => collections.journals.reduce((sum, journal) => sum + journal.successorFuel, 0),
     );
     options.telemetry.gauge(
       'checkpoints_running',

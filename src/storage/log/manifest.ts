@@ -64,7 +64,7 @@ export const EMPTY_MANIFEST: Manifest = {
   keysHint: 0,
 };
 
-/** Serializes a manifest in the format described in docs/log-format.md, "Manifest". */
+/** Serializes a manifest in the format described in docs/design/log-format.md, "Manifest". */
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + manifest.segments.length * ENTRY_BYTES + CHECKSUM_BYTES);
   const view = new DataView(bytes.buffer);

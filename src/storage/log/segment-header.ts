@@ -23,7 +23,7 @@ const MAGIC_LOW = 0x444d454d; // "MEMD"
 const MAGIC_HIGH = 0x474f4c42; // "BLOG"
 const CHECKSUM_FIELD_OFFSET = 60;
 
-/** The decoded 64-byte header of a log segment (docs/log-format.md, "Segment header"). */
+/** The decoded 64-byte header of a log segment (docs/design/log-format.md, "Segment header"). */
 export interface SegmentHeader {
   readonly id: number;
   readonly generation: number;

@@ -36,7 +36,7 @@ export interface LogLayout {
 const HEADER_BYTES = 64;
 const COMPRESSED_HEADER_BYTES = 32;
 
-/** Parses an undamaged log with a simple, independent implementation of docs/log-format.md. */
+/** Parses an undamaged log with a simple, independent implementation of docs/design/log-format.md. */
 export function layoutOf(files: ReadonlyMap<string, Uint8Array>): LogLayout {
   const manifest = decodeManifest(files.get(MANIFEST_PATH) ?? new Uint8Array(0));
   if (manifest === undefined) throw new Error('the sample has no manifest');

@@ -1,4 +1,4 @@
-/** `npm run grow`: grows and shrinks a cluster of real processes under load (docs/testing.md#real-processes). */
+/** `npm run grow`: grows and shrinks a cluster of real processes under load (docs/design/testing.md#real-processes). */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { ProgramTeardown } from '../../system/e2e/teardown.js';

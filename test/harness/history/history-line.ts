@@ -1,4 +1,4 @@
-/** One operation of a history: one line of the history file (docs/testing.md). */
+/** One operation of a history: one line of the history file (docs/design/testing.md). */
 export interface HistoryLine {
   /** A sequential client. It runs no further operation after one of unknown outcome. */
   readonly process: number;

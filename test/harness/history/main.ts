@@ -1,4 +1,4 @@
-/** `npm run history -- --out FILE`: records and checks serial operations on real processes (docs/testing.md). */
+/** `npm run history -- --out FILE`: records and checks serial operations on real processes (docs/design/testing.md). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { ProgramTeardown } from '../../system/e2e/teardown.js';

@@ -1,4 +1,4 @@
-/** `npm run mutants [-- NAME... --seeds K --processes P --record --since COMMIT --sample N]`: every planted bug is caught by the simulator (docs/testing.md). */
+/** `npm run mutants [-- NAME... --seeds K --processes P --record --since COMMIT --sample N]`: every planted bug is caught by the simulator (docs/design/testing.md). */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';

@@ -1,4 +1,4 @@
-/** `npm test [-- PATH... AVA_OPTION...]`, and with `--long` or `--extended` first the other tiers (docs/testing.md). */
+/** `npm test [-- PATH... AVA_OPTION...]`, and with `--long` or `--extended` first the other tiers (docs/design/testing.md). */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';

@@ -27,7 +27,7 @@ export const KINDS: readonly Kind[] = Object.keys(GRANTS) as Kind[];
 /** What the names of keys, counters and channels begin with in the tests of rights. */
 export const AREAS: readonly string[] = ['shop:', 'catalog:', 'other:'];
 
-/** What docs/rights.md promises. Without `database` it is about a channel. The name '' stands for all. */
+/** What docs/reference/rights.md promises. Without `database` it is about a channel. The name '' stands for all. */
 export function may(kind: Kind, access: Access, name: string, database?: number): boolean {
   const { read, write } = GRANTS[kind];
   if (database !== undefined && !mayUseDatabase(kind, database)) return false;

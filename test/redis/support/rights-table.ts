@@ -1,6 +1,6 @@
 import { commandsForRights } from './command-examples.js';
 
-/** Each Redis command, with the rights that it needs (docs/rights.md). */
+/** Each Redis command, with the rights that it needs (docs/reference/rights.md). */
 
 const words = (text: string): string[][] =>
   text

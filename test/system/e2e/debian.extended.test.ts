@@ -24,7 +24,7 @@ start() {
 }
 dpkg -i /mnt/memdb_*.deb
 test -s /usr/share/memdb/prometheus/memdb-alerts.yml
-dpkg -L memdb | grep /usr/share/doc/memdb/docs/production.md
+dpkg -L memdb | grep /usr/share/doc/memdb/docs/guide/production.md
 test -s /var/lib/dpkg/info/memdb.md5sums
 same "$(dpkg --verify memdb | grep -v '^missing */usr/share/')" ''
 test "$(dpkg-query -W -f '\${Installed-Size}' memdb)" -gt 1000

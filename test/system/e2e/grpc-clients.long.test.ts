@@ -63,25 +63,10 @@ test('grpcurl: every command in the gRPC manual works as documented', async (t) 
     return;
   }
   const { directory } = await serve(t);
-  await runPageCommands(t, 'grpc.md', directory, { ...process.env, PATH: `${process.env.PATH}${delimiter}${folder}` });
-});
-
-test('python3-grpcio: the example in the gRPC manual runs', async (t) => {
-  const python = '/usr/bin/python3';
-  const plugin = '/usr/bin/grpc_python_plugin';
-  const { directory, environment } = await serve(t);
-  const options = { cwd: directory, env: environment };
-  const make = ['-Iproto', '--python_out=.', '--grpc_python_out=.', `--plugin=protoc-gen-grpc_python=${plugin}`];
-  try {
-    await run('protoc', [...make, 'memdb.proto'], options);
-    await run(python, ['-c', 'import grpc'], options);
-  } catch (error) {
-    t.log(`skipped: python3-grpcio, protobuf-compiler-grpc or libprotobuf-dev is not installed: ${error}`);
-    t.pass();
-    return;
-  }
-  const [program = ''] = blocksOf('grpc.md', 'python');
-  t.is((await run(python, ['-c', program], options)).stdout, "b'Ada'\n");
+  await runPageCommands(t, ['grpc.md'], directory, {
+    ...process.env,
+    PATH: `${process.env.PATH}${delimiter}${folder}`,
+  });
 });
 
 test('@grpc/grpc-js: the example in the gRPC manual runs', async (t) => {

@@ -8,5 +8,5 @@ test('every command in the HTTP manual works as documented', async (t) => {
   if (lacksPrograms(t, 'curl')) return;
   const directory = temporaryDirectory(t);
   await startDev(t, directory, { words: ['--nodes', '1'] });
-  await runPageCommands(t, 'http.md', directory);
+  await runPageCommands(t, ['http.md'], directory);
 });

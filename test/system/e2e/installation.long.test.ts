@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
+import { block } from './guide-blocks.js';
 import { repository, startMemDb, temporaryDirectory } from './memdb-process.js';
 
 /** Isolates the installation steps: own mounts, own network, a copy of /etc, and a PATH without npm's entries. */
@@ -20,9 +21,8 @@ else cp -a "$REPOSITORY/." /opt/memdb && chmod -R a+rX /opt/memdb; fi
 umask 022
 ip link set lo up && ip address add 10.0.0.1/32 dev lo
 as_memdb() { setpriv --reuid memdb --regid memdb --clear-groups "$@"; }
-sudo() { if [ "$1" = -u ]; then shift 2; as_memdb "$@"; else "$@"; fi; }
+sudo() { "$@"; }
 systemctl() { ! command -v systemd-analyze || systemd-analyze verify --man=no /etc/systemd/system/memdb.service; }
-journalctl() { :; }
 `;
 
 /** Starts the node as systemd would. No `exec`: the shell stays PID 1, whose exit kills the whole namespace. */
@@ -36,21 +36,22 @@ function isInstalled(name: string): boolean {
   return spawnSync('sh', ['-c', `command -v ${name}`]).status === 0;
 }
 
-test('the documented multi-machine installation yields a node that runs as its own user', async (t) => {
+test('the documented installation from a checkout yields a node that runs as its own user', async (t) => {
   const missing = ['unshare', 'setpriv', 'ip', 'useradd'].filter((name) => !isInstalled(name));
   if (process.getuid?.() !== 0 || missing.length > 0) {
     t.log(`skipped: needs root and ${missing.join(', ')}`);
     t.pass();
     return;
   }
-  const text = readFileSync(join(repository, 'docs/installation.md'), 'utf8').split('## From a checkout')[1] ?? '';
-  const steps = [...text.matchAll(/^ {3}```(sh|toml)\n(.*?)^ {3}```/gms)].map(([, kind, body = '']) =>
-    kind === 'sh' ? body : `cat > /etc/memdb/memdb.toml <<'END'\n${body.replace(/^ {3}/gm, '')}END\n`,
-  );
-  t.is(steps.length, 4);
+  const steps = [
+    block('reference/installation#from-a-checkout'),
+    block('guide/production#prepare-the-cluster'),
+    'memdb install orders/10.0.0.1',
+    'systemctl enable --now memdb',
+  ];
   const directory = temporaryDirectory(t);
   const script = join(directory, 'steps.sh');
-  writeFileSync(script, machine + steps.join('') + run);
+  writeFileSync(script, machine + steps.join('\n') + run);
   const node = startMemDb(t, [], {
     directory,
     environment: { REPOSITORY: repository },

@@ -7,19 +7,21 @@ import { repository } from './memdb-process.js';
 
 /** The code in one language that a page of the manual shows, block by block. */
 export function blocksOf(page: string, language: string): string[] {
-  const text = readFileSync(join(repository, 'docs', page), 'utf8');
+  const text = readFileSync(join(repository, 'docs/reference', page), 'utf8');
   return [...text.matchAll(new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms'))].map(([, block = '']) => block);
 }
 
-/** Runs the shell commands of a manual page in one shell, and compares each output with the line's comment. */
+/** Runs the shell commands of pages of the reference in one shell, and compares each output with the line's comment. */
 export async function runPageCommands(
   t: ExecutionContext,
-  page: string,
+  pages: readonly string[],
   directory: string,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<void> {
   // A line with an unclosed quote continues on the next.
-  const lines = blocksOf(page, 'sh').flatMap((block) => block.match(/^(?:[^'\n]|'[^']*')+$/gm) ?? []);
+  const lines = pages
+    .flatMap((page) => blocksOf(page, 'sh'))
+    .flatMap((block) => block.match(/^(?:[^'\n]|'[^']*')+$/gm) ?? []);
   const commands = lines.map((line) => {
     const [command = '', expected] = line.split(/\s{2,}# /);
     return { command, expected };

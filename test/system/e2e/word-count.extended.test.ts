@@ -7,7 +7,7 @@ import { isAlive, Program, repository, runMemDb, temporaryDirectory } from './me
 
 const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
 const example = join(repository, 'examples/word-count.ts');
-const text = join(repository, 'docs/counters.md');
+const text = join(repository, 'docs/reference/counters.md');
 
 test('concurrent word counts stay within their expected bounds while nodes are killed', async (t) => {
   const directory = temporaryDirectory(t);
@@ -24,7 +24,7 @@ test('concurrent word counts stay within their expected bounds while nodes are k
   const next = await runMemDb(t, ['counter', 'subtract', 'tickets', '--consistency', 'serial'], { directory });
   t.is(next.stdout.toString(), '2\n');
 
-  const files = [text, join(repository, 'docs/serial.md')];
+  const files = [text, join(repository, 'docs/reference/serial.md')];
   const count = await new Program(t, tsx, [example, ...files, '--serial', '--json'], { directory }).ended;
   t.is(count.code, 0, count.stderr);
   const report = JSON.parse(count.stdout.toString());

@@ -4,7 +4,7 @@ import { SentinelWriter, untilAllWrite } from './sentinel-writers.js';
 
 /**
  * Clients of Redis Cluster that increment a key of their own, and print each reply or error. Their arguments are the
- * addresses and the password. They have the settings that docs/redis-cluster.md gives.
+ * addresses and the password. They have the settings that docs/reference/redis-cluster.md gives.
  */
 
 const PYTHON = process.env.REDIS_PYTHON ?? '/usr/bin/python3';

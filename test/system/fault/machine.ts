@@ -63,7 +63,7 @@ function missing(...tools: readonly string[]): string | undefined {
 
 /**
  * Whether this machine has these capabilities. If not, the test logs `skipped: why` and passes: the simulator has an
- * equivalent of every fault here (docs/testing.md).
+ * equivalent of every fault here (docs/design/testing.md).
  */
 export function can(t: ExecutionContext, ...needs: readonly Capability[]): boolean {
   for (const need of ['root', ...needs] as const) {

@@ -110,9 +110,9 @@ const MANUAL_PRINTS = [
   'config/colour is blue',
   'user:1 Ada',
   '1',
-  'true',
   'mail',
   '5.0',
+  'true',
   'Optional[Grace]',
   '',
 ];

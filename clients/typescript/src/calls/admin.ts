@@ -71,6 +71,8 @@ export interface ChangeOptions extends OperationOptions {
  * Operator requests to single nodes and to the cluster; available as `db.admin`. Nodes are named by their number in
  * the topology. Except for `status`, `topology` and `preview`, methods need an admin key and `role: 'admin'`, and fail
  * with `not-permitted` otherwise.
+ *
+ * Actions are never retried, so check the status after `connection-lost`.
  */
 export class Admin {
   readonly #calls: Calls;

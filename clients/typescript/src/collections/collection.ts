@@ -26,6 +26,9 @@ export interface ExpireOptions extends OperationOptions {
  *
  * Calls take strings and `Uint8Array`s alike. They return elements as `Element`: as text, or as bytes after `asBytes()`.
  * `clear` and the calls about expiry work on the key whatever it holds; all others fail with `wrong-type`.
+ *
+ * A write fails with `operation-forgotten` and the outcome `unknown` if its reply was lost, and the replicas no
+ * longer remember it. They never remember a reply that is larger than `limits.max_value`.
  */
 export abstract class Collection<Element> {
   protected readonly commands: CollectionCommands;

@@ -29,7 +29,7 @@ export interface Database extends KeyCalls {
   /**
    * Runs `work`, commits its writes in one step, and returns its result. It is strictly serializable. After a conflict
    * `work` runs again, so it should have no other effects. If it throws, nothing is written. The databases below 16
-   * refuse it (`docs/transactions.md`).
+   * refuse it (`docs/reference/transactions.md`).
    *
    * @example await bank.transaction(async (tx) => tx.set('ada', `${Number(await tx.get('ada')) - 10}`));
    */

@@ -74,6 +74,9 @@ export class JsonValues<Output, Input = Output> {
   /**
    * Replaces the whole value, and stores the schema's defaults with it. Fails with `bad-request` if JSON cannot hold the value exactly,
    * or if it does not match the schema.
+   *
+   * To find the defaults, it runs the schema several times, also on trial values. If the schema would not accept its
+   * own default as JSON, as with `z.date()`, `set` emits a `MemDbWarning`, and `update` fails.
    */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
     const text = this.#codec.encode(value);
@@ -115,6 +118,13 @@ export class JsonValues<Output, Input = Output> {
    * Stores what `change` makes of the key's value, by compare-and-set, and returns it. After a conflict `change` runs again, so it
    * should have no other effects. If it throws, nothing is written. The key keeps its expiry unless the options give one.
    * Fields that `change` leaves as they are, or that the schema hides from it, keep their stored JSON.
+   *
+   * An element of an array keeps its hidden fields if `change` returns the same object or an equal one, or a copy with
+   * the same `id`. Without an `id`, the first text that differs in all elements serves as one, or else the index. A
+   * copy with another `id`, or in another array, is a new element, and so is all input for the schema.
+   *
+   * It fails with `bad-request`, and writes nothing, where it would change more than `change` did. Examples are a
+   * change to a field that the schema has renamed, and an element with hidden fields that may be a copy or a new one.
    *
    * @example const { left } = await stock.update('tea', (item = { left: 0 }) => ({ left: item.left + 12 }));
    */

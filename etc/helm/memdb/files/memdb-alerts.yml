@@ -1,4 +1,4 @@
-# Alert rules for MemDB: the metrics are explained in docs/metrics.md. Each node is judged by what it says itself, so that one
+# Alert rules for MemDB: the metrics are explained in docs/reference/metrics.md. Each node is judged by what it says itself, so that one
 # Prometheus can watch several clusters.
 groups:
   - name: memdb

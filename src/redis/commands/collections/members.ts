@@ -12,7 +12,7 @@ import { negatableNumberOf } from './words.js';
 
 /**
  * What hashes, sets and sorted sets share. A member's key in the tree is its hash and then its name
- * (docs/log-format.md#collections). So the hash is a cursor for scans that no insertion or deletion can shift.
+ * (docs/design/log-format.md#collections). So the hash is a cursor for scans that no insertion or deletion can shift.
  */
 
 const HASH_BYTES = 4;

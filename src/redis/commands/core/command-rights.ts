@@ -20,7 +20,7 @@ export function isRefusal(reply: unknown): boolean {
 }
 
 /**
- * Which rights each Redis command needs (docs/rights.md). A command is judged by its arguments alone, before it runs, so
+ * Which rights each Redis command needs (docs/reference/rights.md). A command is judged by its arguments alone, before it runs, so
  * a refused one has no effect on any of its keys.
  */
 export class CommandRights {

@@ -23,7 +23,7 @@ const fetches: WeakMap<object, Promise<unknown>> = new WeakMap();
 
 const encodeLibrary = ({ functions, code }: Library): string => `${JSON.stringify(functions)}\n${code}`;
 
-/** Reads the fields and values of the stored hash (docs/log-format.md#libraries-of-functions). Throws RedisError. */
+/** Reads the fields and values of the stored hash (docs/design/log-format.md#libraries-of-functions). Throws RedisError. */
 export function decodeLibraries(fields: readonly Words[]): Libraries {
   const decode = ([name, value]: Words): Library => {
     const end = value.indexOf('\n');

@@ -37,7 +37,7 @@ export function entryReply(id: IdKey, fields: Words, size: ReplyList): Reply {
 }
 
 /**
- * A stream in a tree (docs/log-format.md#collections): a header, the records of its groups, and its entries. Ranks count
+ * A stream in a tree (docs/design/log-format.md#collections): a header, the records of its groups, and its entries. Ranks count
  * the entries from 0. Make one for each command.
  */
 export class Stream {

@@ -17,7 +17,7 @@ const TIMEOUT_MS = 20_000;
 
 /**
  * Sends operations on its own keys over one connection without waiting for answers. Compares each answer with that of a
- * map which runs the operations in order (docs/client.md#order-and-sessions).
+ * map which runs the operations in order (docs/reference/client.md#order-and-sessions).
  */
 export class Pipeline {
   readonly wrong: string[] = [];

@@ -75,7 +75,7 @@ export function checkLedger(
   }
 }
 
-/** A transfer of unknown outcome may take effect at any later time (docs/redis.md#errors). */
+/** A transfer of unknown outcome may take effect at any later time (docs/reference/redis.md#errors). */
 function precedes(earlier: BankEvent, later: BankEvent): boolean {
   const isInOrder = earlier.connection === later.connection && earlier.begun < later.begun;
   return earlier.outcome !== 'unknown' && (isInOrder || earlier.answered < later.begun);

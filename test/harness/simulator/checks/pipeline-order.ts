@@ -6,7 +6,7 @@ interface Acknowledged {
   readonly stamp: SeenStamp;
 }
 
-/** Writes pipelined without waiting keep their order on one connection (docs/client.md). */
+/** Writes pipelined without waiting keep their order on one connection (docs/reference/client.md). */
 export class PipelineOrder {
   readonly #byConnection: WeakMap<object, Map<string, Acknowledged[]>> = new WeakMap();
 

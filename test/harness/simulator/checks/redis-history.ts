@@ -29,7 +29,7 @@ const OPERATIONS_MAX: Readonly<Record<KeyUse, number>> = { own: 14, shared: 50, 
 const UNKNOWN_MAX = 2;
 /** Lines of a failed history that are shown before and after the operation that cannot be explained. */
 const LINES_AROUND = 12;
-/** Errors after which a command had no effect (docs/redis.md#errors). */
+/** Errors after which a command had no effect (docs/reference/redis.md#errors). */
 const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM) /;
 
 export function isRedisKey(key: string): boolean {
@@ -154,7 +154,7 @@ export function noteEvictions({ replication, store }: Node, history: () => Redis
 
 type RedisOperation = Operation<RedisInput, string>;
 
-/** Of the commands in flight on one connection, only two reads may change places (docs/redis.md#pipelines). */
+/** Of the commands in flight on one connection, only two reads may change places (docs/reference/databases.md#pipelines). */
 function operationOf(event: RedisEvent, earlier: readonly RedisEvent[]): RedisOperation {
   const { input, output, begun, connection } = event;
   const after = earlier.flatMap((other, at) => {

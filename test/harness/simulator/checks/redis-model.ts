@@ -37,7 +37,7 @@ export const redisModel: SequentialModel<RedisKey, RedisInput, string> = {
   initial: { value: undefined, lease: undefined, watches: [] },
   nameOf: ({ value, lease, watches }) => `${value} ${lease} ${watches}`,
   apply(key, input, output) {
-    // A transaction may be aborted although its key has not changed (docs/redis.md#transactions).
+    // A transaction may be aborted although its key has not changed (docs/reference/databases.md#transactions).
     if (output === ABORTED && input.kind === 'transaction' && input.watch !== undefined) return key;
     const [reply, next] = step(key, input);
     // An operation that may never happen is placed only where it has an effect.

@@ -4,7 +4,7 @@ import type { NodeKeys } from '../../../../src/node/options.js';
 import { TEST_KEYS, TEST_NODE_KEYS } from '../../support/test-keys.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
-/** The keys files of all nodes, in which an operator rotates the `node` key as docs/operations.md says. */
+/** The keys files of all nodes, in which an operator rotates the `node` key as docs/reference/rights.md#rotate-keys says. */
 export class NodeKeyFiles {
   readonly #files: Map<string, readonly NodeKey[]> = new Map();
   #newest: NodeKey = TEST_KEYS.node;

@@ -1,4 +1,4 @@
-/** `npm run sim`: random runs of a simulated cluster (docs/testing.md). */
+/** `npm run sim`: random runs of a simulated cluster (docs/design/testing.md). */
 import { randomInt } from 'node:crypto';
 import { SEED_MAX, type SimOptions, simOptionsOf, USAGE } from './sim-options.js';
 import type { RunReport, SimulateOptions } from './simulate.js';

@@ -17,7 +17,7 @@ export const STEP_MS = 250;
 const CURSOR_CHECKS = 3;
 /** Time for a pending reconfiguration to finish. */
 const MOVED_MS = 60_000;
-/** A run with fewer successful operations fails, because it proves nothing (docs/testing.md#the-simulator). */
+/** A run with fewer successful operations fails, because it proves nothing (docs/design/testing.md#the-simulator). */
 const DONE_MIN = 300;
 const UNKNOWN_SHARE_MAX = 0.2;
 

@@ -9,7 +9,7 @@ const KINDS = ['get', 'get', 'get', 'quorumGet', 'set', 'delete', 'setMany', 'ca
 
 /**
  * A client shares its reads among replicas at different distances, and awaits none of its calls. Each read must still
- * return what the last write before it has written (docs/client.md#order-and-sessions).
+ * return what the last write before it has written (docs/reference/client.md#order-and-sessions).
  */
 export function simulateSharedReads(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'shared-reads', INCIDENTS);

@@ -11,9 +11,17 @@ export interface RecordedLine {
   readonly fields: LogFields;
 }
 
+export interface MetricDescription {
+  readonly name: string;
+  readonly kind: string;
+  readonly help: string;
+  readonly labelNames: readonly string[];
+}
+
 /** Telemetry that records log lines and metrics for tests to inspect. */
 export class RecordingTelemetry implements Telemetry {
   readonly lines: RecordedLine[] = [];
+  readonly descriptions: Map<string, MetricDescription> = new Map();
   /** Called for every line, for instance to print it. */
   onLine: ((line: RecordedLine) => void) | undefined;
   readonly #clock: Clock;
@@ -32,15 +40,18 @@ export class RecordingTelemetry implements Telemetry {
     this.onLine?.(line);
   }
 
-  counter(name: string, _help: string, labels?: LogFields): Counter {
+  counter(name: string, help: string, labels?: LogFields): Counter {
+    this.#describe('counter', name, help, labels);
     return getOrMake(this.#counters, keyOf(name, labels), () => ({ value: 0 }));
   }
 
-  gauge(name: string, _help: string, read: () => number | undefined, labels?: LogFields): void {
+  gauge(name: string, help: string, read: () => number | undefined, labels?: LogFields): void {
+    this.#describe('gauge', name, help, labels);
     this.#gauges.set(keyOf(name, labels), read);
   }
 
-  histogram(name: string, _help: string, labels?: LogFields): Histogram {
+  histogram(name: string, help: string, labels?: LogFields): Histogram {
+    this.#describe('histogram', name, help, labels);
     return getOrMake(this.#histograms, keyOf(name, labels), () => new RecordedHistogram());
   }
 
@@ -50,15 +61,13 @@ export class RecordingTelemetry implements Telemetry {
     return this.#counters.get(key)?.value ?? this.#gauges.get(key)?.() ?? this.#histograms.get(key)?.count;
   }
 
-  /** The names of all registered metrics, without labels. */
-  get names(): Set<string> {
-    const keys = [this.#counters, this.#gauges, this.#histograms].flatMap((metrics) => [...metrics.keys()]);
-    return new Set(keys.map((key) => key.split(' ', 1)[0] as string));
-  }
-
   /** How often an event was logged, among the lines kept. */
   logged(event: string): number {
     return this.lines.filter((line) => line.event === event).length;
+  }
+
+  #describe(kind: string, name: string, help: string, labels: LogFields = {}): void {
+    getOrMake(this.descriptions, name, () => ({ name, kind, help, labelNames: Object.keys(labels).sort() }));
   }
 }
 

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ExecutionContext } from 'ava';
 import { Program, repository, temporaryDirectory } from '../memdb-process.js';
@@ -7,8 +7,13 @@ import { Program, repository, temporaryDirectory } from '../memdb-process.js';
 const TOOLS = ['unshare', 'nsenter', 'setpriv', 'ip', 'useradd', 'curl', 'openssl', 'age-keygen'];
 
 /** Runs a script with the functions of `site.sh`, and asserts that every command succeeds. Returns its output, unless skipped. */
-export async function runOnSite(t: ExecutionContext, script: string): Promise<string | undefined> {
+export async function runOnSite(
+  t: ExecutionContext,
+  script: string,
+  pythonModules: readonly string[] = [],
+): Promise<string | undefined> {
   const missing = TOOLS.filter((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0);
+  missing.push(...pythonModules.filter((name) => !existsSync(`/usr/lib/python3/dist-packages/${name}`)));
   if (process.getuid?.() !== 0 || missing.length > 0) {
     t.log(`skipped: needs root and ${missing.join(', ')}`);
     t.pass();

@@ -71,7 +71,7 @@ export function noGroup(key: string, group: string): never {
 }
 
 /**
- * A consumer group in the tree of its stream (docs/log-format.md#collections). Invariant: each pending entry has one
+ * A consumer group in the tree of its stream (docs/design/log-format.md#collections). Invariant: each pending entry has one
  * record by its id, and one under its consumer. Counts are differences of ranks, so none is stored.
  */
 export class Group {

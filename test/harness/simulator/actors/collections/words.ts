@@ -5,7 +5,7 @@ import { type Value, WRONG_TYPE } from '../../checks/collection-model.js';
 /** Histories and traces have short words. A word that ends in `~300` stands for itself, padded to 300 bytes. */
 
 const SHORT_WORD = /^[\w.]+~(\d+)/;
-/** Errors after which a command had no effect (docs/redis.md#errors). */
+/** Errors after which a command had no effect (docs/reference/redis.md#errors). */
 const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|.* needs? cluster format)/;
 
 /** Runs the commands in its arguments, each of which is its number of words and then those words. It is long enough to travel by its SHA-1. */

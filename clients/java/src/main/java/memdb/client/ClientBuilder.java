@@ -62,7 +62,7 @@ public final class ClientBuilder {
 
   /**
    * Text that is put before the names of keys, counters, locks and collections, and before the prefixes of scans and
-   * watches. Results come without it.
+   * watches. Results come without it. It counts towards a key's length.
    */
   public ClientBuilder keyPrefix(String prefix) {
     keyPrefix = Arguments.given("keyPrefix", prefix);

@@ -19,7 +19,8 @@ public interface ClusterListener {
 
   /**
    * The cluster has no disks and has restarted whole. The client now uses the new, empty cluster, whose stamps begin
-   * anew. Calls may return results from it before this method has run.
+   * anew. Calls may return results from it before this method has run. To tell, look at the cluster id of
+   * {@link MemDb#topology}, which has changed by then.
    */
   default void onReset(UUID formerClusterId, UUID clusterId) {}
 

@@ -2,7 +2,7 @@ package memdb.client;
 
 import java.util.concurrent.ThreadLocalRandom;
 
-/** The retry rules (docs/client.md#errors). test/system/conformance/cases.txt checks both clients against them. */
+/** The retry rules (docs/reference/client.md#errors). test/system/conformance/cases.txt checks both clients against them. */
 final class Retry {
   /** Returned instead of a delay when there is to be no further attempt. */
   static final double NEVER = -1;

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * Measures the round-trip time to each zone, and has the routes prefer the nearest (docs/client.md#zones). A cluster
+ * Measures the round-trip time to each zone, and has the routes prefer the nearest (docs/design/client.md#zones). A cluster
  * of one zone gets no pings, and its routes stay as they are.
  *
  * <p>Routes change only when the topology does, a zone is first measured, or no request is in flight. Otherwise a call
