@@ -156,6 +156,12 @@ export class KeyReads extends QuorumReads<KeyRead> {
     super.start(read);
   }
 
+  /** The first replica of a cache must see all reads, since it evicts. Elsewhere it should get no more of them than the others. */
+  protected override replicasToAsk(partition: number): Uint16Array {
+    const { store, zones } = this.#options;
+    return store.evicts ? zones.nearestReplicas(partition) : zones.followersOf(partition);
+  }
+
   #lookupKey({ hash, key }: KeyRead): boolean {
     return this.#options.store.lookup(hash, key.view, 0, key.length);
   }

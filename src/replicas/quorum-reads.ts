@@ -137,6 +137,11 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.fail(read, READ_TIMEOUT);
   }
 
+  /** The current replicas of a partition, in the order in which a read asks them. */
+  protected replicasToAsk(partition: number): Uint16Array {
+    return this.#options.zones.nearestReplicas(partition);
+  }
+
   /** Whether enough replicas have answered the read to determine its result. */
   protected hasEnoughAnswers(read: R): boolean {
     return read.isQuorum(read.answered);
@@ -159,7 +164,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
    * Starts or restarts a read by querying the replicas of the current topology epoch. Earlier answers are discarded.
    */
   protected start(read: R): void {
-    const { sets, zones, turn } = this.#options;
+    const { sets, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
     const { members, selfIndex } = set;
     read.set = set;
@@ -174,7 +179,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       return;
     }
     if (asksSelf) read.queried |= 1 << selfIndex;
-    const preference = zones.nearestReplicas(read.partition);
+    const preference = this.replicasToAsk(read.partition);
     for (let place = 0; place < preference.length && this.#needsMoreReplicas(read); place++) {
       const at = members.indexOf(preference[place]);
       if ((alive & (1 << at)) !== 0) this.#queryReplica(read, at);

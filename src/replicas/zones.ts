@@ -1,4 +1,4 @@
-import { partitionOfHash, rankZones, sortPreferenceLists, type WireTopology } from '@memdb/protocol';
+import { keepsOneOrder, partitionOfHash, rankZones, sortPreferenceLists, type WireTopology } from '@memdb/protocol';
 import { PreferenceLists } from '../cluster/epochs/epoch-roles.js';
 import type { LinkTraffic, PeerLink } from '../cluster/links/peer-link.js';
 import type { Telemetry } from '../ports/telemetry.js';
@@ -36,6 +36,7 @@ export class Zones {
   #ranks: ReadonlyMap<string, number> = new Map();
   #trafficByZone: ReadonlyMap<string, LinkTraffic> = new Map();
   #nearest!: PreferenceLists;
+  #followers!: PreferenceLists;
   #gateways!: PreferenceLists;
   #rankedMs: number = Number.NEGATIVE_INFINITY;
 
@@ -57,6 +58,11 @@ export class Zones {
   /** Likewise, but of equally near replicas this node's gateway to their copyset comes first. */
   gatewaysOfHash(hash: number): Uint16Array {
     return this.#gateways.of(partitionOfHash(hash, this.#topology.partitions));
+  }
+
+  /** Like `nearestReplicas`, but with one order the list goes round from this node. So each replica comes first for one of the others. */
+  followersOf(partition: number): Uint16Array {
+    return this.#followers.of(partition);
   }
 
   /** The number of the member with this UUID; 0 for any other. */
@@ -112,6 +118,8 @@ export class Zones {
       new Set(by.values()).size < 2 ? lists : sortPreferenceLists(lists, replicas, (member) => by.get(member) ?? 0);
     const byGateway = sorted(owners, rankGateways(this.#topology, this.#options.self));
     this.#nearest = new PreferenceLists(sorted(owners, rankByMember), replicas);
+    const fromSelf = keepsOneOrder(this.#topology) ? rotatedTo(this.#options.self, owners, replicas) : owners;
+    this.#followers = new PreferenceLists(sorted(fromSelf, rankByMember), replicas);
     this.#gateways = new PreferenceLists(sorted(byGateway, rankByMember), replicas);
   }
 
@@ -129,6 +137,16 @@ export class Zones {
       received: telemetry.counter('cross_zone_bytes_total', help, { from: zone, to: this.#ownZone }),
     };
   }
+}
+
+/** Each list that has the member begins with it. */
+function rotatedTo(member: number, lists: Uint16Array, replicas: number): Uint16Array {
+  const rotated = new Uint16Array(lists.length);
+  for (let start = 0; start < lists.length; start += replicas) {
+    const shift = Math.max(0, lists.subarray(start, start + replicas).indexOf(member));
+    for (let at = 0; at < replicas; at++) rotated[start + at] = lists[start + ((at + shift) % replicas)];
+  }
+  return rotated;
 }
 
 function isLong(roundTripMs: number): boolean {
