@@ -127,9 +127,9 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     keys meanwhile.
 
     --mirror removes keys only within the chosen databases and prefix, and only after it has read the whole source. It
-    never removes counters, libraries or the locks of an application. It removes keys of a main store only if the file
-    has one, and a file of a main store alone leaves the Redis store as it is. With --follow it copies all keys. It
-    refuses empty input, but cannot see that a pipe was cut between two lines, so mirror a finished file.
+    never removes counters, libraries or the locks of an application. With --app it leaves a store alone if the source
+    has nothing of that store. With --follow it copies all keys. It refuses empty input, but cannot see that a pipe was
+    cut between two lines, so mirror a finished file.
 
     An RDB file is read twice, and nothing of a damaged one is stored. In a pipe, damage is noticed only at the end,
     when keys have been stored. Some JSON lines are stored only when the input ends, and counters are slow to import.

@@ -18,7 +18,7 @@ function headings(page: string): string[] {
 
 /** Links of a page to files of this repository, relative to the page. */
 function linksOfPage(from: string): Link[] {
-  return [...read(from).matchAll(/(?:\]\(|src="|srcset=")(?!\w+:)([^)"\s#]*)(?:#([^)"\s]*))?[)"]/g)].map(
+  return [...read(from).matchAll(/(?:\]\(|src="|srcset=")(?!https?:|mailto:)([^)"\s#]*)(?:#([^)"\s]*))?[)"]/g)].map(
     ([, file = '', heading]) => ({ from, file: file === '' ? from : normalize(join(dirname(from), file)), heading }),
   );
 }

@@ -4,6 +4,7 @@ import { block, input, onMachine, programsOf } from './guide-blocks.js';
 
 export const production = (heading: string, index = 0): string => block(`guide/production#${heading}`, index);
 const badDay = (heading: string, index = 0): string => block(`guide/bad-day#${heading}`, index);
+const java = (index: number): string => block('guide/other-clients#java', index);
 const moving = (index: number): string => block('guide/other-clients#move-from-redis', index);
 
 /** Sets up the cluster, and runs the programs of all pages as its application. */
@@ -34,6 +35,7 @@ const otherExamples = `${block('guide/first-program#create-an-application').repl
 grep ^REDIS_URL=rediss: trial.env
 env -u MEMDB_URL ${block('guide/first-program#store-and-read', -1)} | grep -x Ada
 (cd /opt/memdb; unset MEMDB_URL MEMDB_AUTH_KEYS_FILE; node --input-type=module) ${input(block('guide/first-program#test-your-program'))}
+${block('guide/first-program#look-at-the-data')}
 says '^making the report$' ${block('guide/recipes#a-lock', -1)}
 says 10.0.0.3:26379 ${block('guide/other-clients#redis-clients')}
 ${block('guide/other-clients#a-cache')}
@@ -47,6 +49,12 @@ eventually grep 'in step with' import.log
 ${moving(2).replace('shop', 'trial')}
 kill -INT $! && wait $!
 says '^yes$' memdb get moved --app trial --database 3
+${moving(3)}
+redis-check-rdb dump.rdb
+
+cat > Shop.java ${input(java(0))}
+/opt/memdb/${java(1).replace('\n', '\nas_shop ')} > Shop.out
+diff - Shop.out ${input(java(2))}
 
 ${programsOf('reference/queues')}
 printf '@app.task\\ndef add(a, b): return a + b\\n' >> tasks.py
@@ -67,6 +75,9 @@ ${onMachine(production('take-backups', 2))}
 scp -r backup-identity.txt 10.0.0.1:
 ${onMachine(production('take-backups', 3))}
 for target in ${scraped.join(' ')}; do says ^memdb_ get $target/metrics; done
+
+${production('copy-an-application')}
+says '^Ada$' memdb get user:1 --app staging
 
 machine 10.0.0.4 10.0.0.4/24
 ${production('add-a-machine')}
@@ -96,7 +107,9 @@ eventually says 'change +none' memdb status
 ssh 10.0.0.4 systemctl stop memdb
 renumber 10.0.0.4 10.0.0.9
 ${production('change-a-machines-address').replace(/^.* sed .*$/m, (line) => `says 'replace it in that file' ssh 10.0.0.9 memdb install 10.0.0.9\n${line}`)}
-eventually memdb status --check`;
+eventually memdb status --check
+${production('remove-a-machine')}
+eventually says '3 of 3 answer' memdb status`;
 
 const failures = `${badDay('a-node-dies')}
 eventually says degraded memdb status
@@ -116,7 +129,7 @@ says 'no value' memdb get order:1 --app shop --database 0
 ${onMachine(badDay('somebody-deletes-data', 1))}
 says '^paid$' memdb get order:1 --app shop --database 0
 
-for host in 10.0.0.{5,9}; do ssh $host 'kill -9 $(<memdb.pid)'; done
+for host in 10.0.0.{2,5}; do ssh $host 'kill -9 $(<memdb.pid)'; done
 eventually says unavailable memdb status
 ${badDay('most-machines-are-lost')}
 says '^Ada$' as_shop node first.mjs

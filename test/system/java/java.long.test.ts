@@ -105,7 +105,7 @@ javaTest('the Java examples and failover tests pass against a real cluster', asy
 });
 
 const MANUAL_PRINTS = [
-  'Ada 1',
+  'Ada',
   'user:1',
   'config/colour is blue',
   'user:1 Ada',
@@ -117,24 +117,21 @@ const MANUAL_PRINTS = [
   '',
 ];
 
-/** The first block of the page is a program. The others are statements that have a client, `db`, and its `url`. */
+/** The blocks of the page are statements that have a client, `db`, and its `url`. */
 async function runManual({ jar }: Built, url: string): Promise<string> {
-  const [program, ...pieces] = blocksOf('java.md', 'java');
+  const pieces = blocksOf('java.md', 'java');
   const imports = ['java.time', 'java.util', 'java.util.concurrent', 'memdb.client'].map((name) => `import ${name}.*;`);
   const manual = `${imports.join('\n')}
     public class Manual {
       public static void main(String[] arguments) throws Exception {
-        QuickStart.main(arguments);
         String url = System.getenv("MEMDB_URL");
         try (MemDb db = MemDb.connect(url)) {
           ${pieces.map((piece) => `{\n${piece}}`).join('\n')}
         }
       }
     }`;
-  const sources = Object.entries({ QuickStart: program, Manual: manual }).map(([name, text]) => {
-    writeFileSync(join(directory, `${name}.java`), text);
-    return join(directory, `${name}.java`);
-  });
-  await compile(['-cp', jar, '-d', directory, ...sources]);
+  const source = join(directory, 'Manual.java');
+  writeFileSync(source, manual);
+  await compile(['-cp', jar, '-d', directory, source]);
   return await run('java', [...SHORT_RUN, '-cp', [jar, directory].join(delimiter), 'Manual'], { MEMDB_URL: url });
 }

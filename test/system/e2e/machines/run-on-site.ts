@@ -11,8 +11,9 @@ export async function runOnSite(
   t: ExecutionContext,
   script: string,
   pythonModules: readonly string[] = [],
+  tools: readonly string[] = [],
 ): Promise<string | undefined> {
-  const missing = TOOLS.filter((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0);
+  const missing = [...TOOLS, ...tools].filter((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0);
   missing.push(...pythonModules.filter((name) => !existsSync(`/usr/lib/python3/dist-packages/${name}`)));
   if (process.getuid?.() !== 0 || missing.length > 0) {
     t.log(`skipped: needs root and ${missing.join(', ')}`);
