@@ -74,8 +74,8 @@ test('the changelog begins with this release and its formats', (t) => {
   t.true(newest.startsWith(`${version}\n`) && newest.includes(`formats 1 to ${FORMAT_HIGHEST}.`));
 });
 
-test('the changelog names the commit of each earlier release, and what each upgrade adds, mends and asks of operators', (t) => {
+test('the changelog names the commit of each earlier release, and what each upgrade asks of operators, adds and mends', (t) => {
   const releases = read('CHANGELOG.md').split('\n## ').slice(1);
   for (const release of releases.slice(1)) t.regex(release, /^[\d.]+\n\nCommit `[0-9a-f]{7,}`/);
-  for (const release of releases.slice(0, -1)) t.regex(release, /\*\*Adds\*\*.*\*\*Mends\*\*.*\*\*Operators\*\*/s);
+  for (const release of releases.slice(0, -1)) t.regex(release, /\*\*Operators\*\*.*\*\*Adds\*\*.*\*\*Mends\*\*/s);
 });
