@@ -33,11 +33,11 @@ ${programsOf('guide/other-clients')}`;
 
 const otherExamples = `${block('guide/first-program#create-an-application').replaceAll('shop', 'trial')}
 grep ^REDIS_URL=rediss: trial.env
-env -u MEMDB_URL ${block('guide/first-program#store-and-read', -1)} | grep -x Ada
+env -u MEMDB_URL ${block('guide/first-program#store-and-read', 2)} | grep -x Ada
 (cd /opt/memdb; unset MEMDB_URL MEMDB_AUTH_KEYS_FILE; node --input-type=module) ${input(block('guide/first-program#test-your-program'))}
 ${block('guide/first-program#look-at-the-data')}
 says '^making the report$' ${block('guide/recipes#a-lock', -1)}
-says 10.0.0.3:26379 ${block('guide/other-clients#redis-clients')}
+says 10.0.0.3:26379 ${block('guide/other-clients#redis-clients', -1)}
 ${block('guide/other-clients#a-cache')}
 
 echo 127.0.0.1 old >> /etc/hosts
