@@ -7,19 +7,22 @@ const FIGURE_WIDTH = 50;
 const LINE = 20;
 const TOP = 34;
 
-/** An SVG image with a bar for each rate that has a target beside another product: MemDB's over that of the peer. */
+/** An SVG image with a bar for each rate that has a target beside another product: MemDB's over that of the peer. Its line is the range. */
 export function chartOf(rows: readonly Row[]): string {
   const shown = rows.filter(
     ({ unit, peer, target }) => unit === 'ops/s' && target !== undefined && !peer.startsWith('MemDB'),
   );
-  const scale = (WIDTH - LABEL_WIDTH - FIGURE_WIDTH) / Math.max(1, ...shown.map(({ ratio }) => ratio.median));
+  const scale = (WIDTH - LABEL_WIDTH - FIGURE_WIDTH) / Math.max(1, ...shown.map(({ ratio }) => ratio.max));
+  const peers = [...new Set(shown.map(({ peer }) => peer))];
+  const xOf = (ratio: number): number => Math.round(LABEL_WIDTH + ratio * scale);
   const height = TOP + LINE * shown.length + LINE / 2;
-  const even = Math.round(LABEL_WIDTH + scale);
+  const even = xOf(1);
   const bars = shown.flatMap(({ title, ratio }, at) => {
     const [top, width] = [TOP + LINE * at, Math.round(ratio.median * scale)];
     return [
       `<text x="${LABEL_WIDTH - 8}" y="${top + 12}" text-anchor="end">${escaped(title)}</text>`,
       `<rect x="${LABEL_WIDTH}" y="${top}" width="${width}" height="${LINE - 5}" fill="#2f6fb5"/>`,
+      `<path d="M${xOf(ratio.min)} ${top + 7.5}H${xOf(ratio.max)}" stroke="#000"/>`,
       `<text x="${WIDTH - 8}" y="${top + 12}" text-anchor="end">${ratio.median.toFixed(2)}</text>`,
     ];
   });
@@ -29,7 +32,7 @@ export function chartOf(rows: readonly Row[]): string {
     '<rect width="100%" height="100%" fill="#fff"/>',
     ...bars,
     `<path d="M${even} ${TOP - 8}V${height - 8}" stroke="#000" stroke-dasharray="4 3"/>`,
-    `<text x="${even}" y="${TOP - 14}" text-anchor="middle">as fast</text>`,
+    `<text x="${even}" y="${TOP - 14}" text-anchor="middle">as fast as ${escaped(peers.join(' or '))}</text>`,
     '</svg>\n',
   ].join('\n');
 }

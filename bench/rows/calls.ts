@@ -14,14 +14,14 @@ import { type CountedRound, counted, Traffic } from './traffic.js';
 
 type Shape = Pick<CallsSetup, 'call'> & Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>>;
 
-/** By its name: a load, and the least multiple of Valkey's rate that it is to reach. */
-const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number]>> = {
+/** By its name: a load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. */
+const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, title?: string]>> = {
   set: [{ call: 'set' }, 2],
-  'web-set': [{ call: 'set', isApart: true }, 2],
+  'web-set': [{ call: 'set', isApart: true }, 2, 'set, each from its own callback'],
   cas: [{ call: 'cas' }, 1.6],
-  add: [{ call: 'add' }, 1.2],
+  add: [{ call: 'add' }, 1.2, "a counter's add, at quorum"],
   get: [{ call: 'get' }, 1],
-  'quorum-get': [{ call: 'quorum-get' }, 0.8],
+  'quorum-get': [{ call: 'quorum-get' }, 0.8, 'quorumGet'],
   mixed: [{ call: 'mixed' }],
   'lone-set': [{ call: 'set', callers: 1 }],
   'lone-get': [{ call: 'get', callers: 1 }],
@@ -100,7 +100,7 @@ async function startStores(context: Context): Promise<Store[]> {
 
 async function measureLoad(context: Context, load: string, stores: readonly Store[], traffic: Traffic): Promise<void> {
   const { warmSeconds = COMPILED_SECONDS, rounds, seconds } = context.options;
-  const [shape, least] = LOADS[load];
+  const [shape, least, title = load] = LOADS[load];
   const common = { callers: CALLERS, clients: 1, isApart: false, firstKey: KEYS_OF_LOAD * CHOICES.loads.indexOf(load) };
   context.progress(load);
   const sides = stores.map(({ library, url, checkout, peer }): Side => {
@@ -118,7 +118,7 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
   for (const [at, peer] of others.entries()) {
     const { name, library } = stores[at + 1];
     const target = library === 'ioredis' && least !== undefined ? atLeast(least) : undefined;
-    context.rows.push(rowOfRounds(target ? load : `${load} / ${name}`, name, { memdb, peer }, target));
+    context.rows.push(rowOfRounds(target ? title : `${load} / ${name}`, name, { memdb, peer }, target));
   }
   for (const [at, all] of results.entries()) traffic.add(load, stores[at].name, all);
 }
