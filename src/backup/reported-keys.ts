@@ -2,6 +2,7 @@ import type { Client, TopologyDescription } from '@memdb/client';
 import { type AtomicDatabaseReport, newestAtomicDatabases, type WireApplications } from '@memdb/protocol';
 import { type DatabaseOwners, ownersAmong } from '../model/database-names.js';
 import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { readStatuses } from '../provisioning/node-statuses.js';
 import type { KeysByDatabase } from './backup-manifest.js';
 
 /** The fields of a node's status that count keys. */
@@ -20,10 +21,8 @@ export async function readKeyReports(
   nodes: readonly number[],
   timeoutMs: number,
 ): Promise<KeyReport[]> {
-  const answers = await Promise.allSettled(nodes.map(async (node) => client.admin.status(node, { timeoutMs })));
-  return answers
-    .flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value as unknown as KeyReport] : []))
-    .filter(({ keyspace }) => keyspace !== undefined);
+  const { statuses } = await readStatuses<KeyReport>(client, nodes, timeoutMs);
+  return statuses.filter(({ keyspace }) => keyspace !== undefined);
 }
 
 export function reportedApplications(reports: readonly KeyReport[]): DatabaseOwners {

@@ -7,6 +7,7 @@ import {
   type WireApplication,
   type WireTopology,
 } from '@memdb/protocol';
+import { readStatuses } from './node-statuses.js';
 
 export interface RegistryOptions {
   /** Changes need an admin key. */
@@ -28,6 +29,8 @@ export interface RegistryView {
   readonly topology: WireTopology;
 }
 
+type Status = Readonly<Record<string, unknown>>;
+
 const POLL_MS = 100;
 const STATUS_TIMEOUT_MS = 1000;
 
@@ -45,19 +48,19 @@ export class ApplicationRegistry {
     const topology = await client.admin.topology(undefined, { timeoutMs });
     const { nodes } = topology;
     const byNode = new Map<number, ApplicationsReport>();
-    const ask = async (node: number | undefined, waitMs: number): Promise<void> => {
-      const { number, applications } = await client.admin.status(node, { timeoutMs: waitMs });
+    const note = ({ number, applications }: Status): void => {
       if (applications !== undefined) byNode.set(number as number, applications as ApplicationsReport);
     };
-    await Promise.allSettled(nodes.map(({ number }) => ask(number, STATUS_TIMEOUT_MS)));
-    if (byNode.size === 0) await ask(undefined, timeoutMs);
+    const numbers = nodes.map(({ number }) => number);
+    for (const status of (await readStatuses<Status>(client, numbers, STATUS_TIMEOUT_MS)).statuses) note(status);
+    if (byNode.size === 0) note(await client.admin.status(undefined, { timeoutMs }));
     const sorted = [...byNode].sort(([one], [other]) => one - other);
     const [newest] = sorted.map(([, report]) => report).sort((one, other) => other.revision - one.revision);
     return (
       newest && {
         newest,
         byNode: new Map(sorted),
-        absent: nodes.map(({ number }) => number).filter((node) => !byNode.has(node)),
+        absent: numbers.filter((node) => !byNode.has(node)),
         format: formatOf(topology),
         topology: { ...topology, applications: newest },
       }

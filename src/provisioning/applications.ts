@@ -1,4 +1,4 @@
-import { clusterConnections, type OpenConnection } from '@memdb/client/tools';
+import type { OpenConnection } from '@memdb/client/tools';
 import {
   APPLICATION_NAME,
   type ApplicationSummary,
@@ -31,6 +31,7 @@ import {
   type RegistryView,
 } from './application-registry.js';
 import { findFreeRange, requireFreeName } from './free-place.js';
+import { readConnections } from './open-connections.js';
 import { redisUrl } from './redis-url.js';
 import { keepsDatabases, resized } from './resize.js';
 import { keyToTakeOver, requireTakeOver, takeOverWarnings } from './take-over.js';
@@ -69,8 +70,6 @@ export type WithUrls = Described & {
 
 const LIMIT = kind.bytes(2 ** 16, 2 ** 46);
 const SEEDS_MAX = 5;
-/** A node that hangs must not hold up the end of a secret for long. */
-const CONNECTIONS_TIMEOUT_MS = 3000;
 const ADD_ROOT =
   'run `memdb keygen --role apps` once, and append its output to the keys file of every node and manager';
 
@@ -88,7 +87,7 @@ export class Applications {
     const view = await this.registry.read();
     const shown = await this.#withUrls(name, view);
     if (shown.state !== 'rotating') return shown;
-    const { oldConnections, warnings } = await this.#usersOfOldSecret(requireApplication(view, name));
+    const { oldConnections, warnings } = await this.#usersOfOldSecret(name, view);
     return { ...shown, oldConnections, warnings: [...shown.warnings, ...warnings] };
   }
 
@@ -149,31 +148,30 @@ export class Applications {
   }
 
   async finishRotation(name: string): Promise<Described> {
-    const rotating = requireApplication(await this.registry.read(), name);
-    const { salts } = rotating;
+    const before = await this.registry.read();
+    const { salts } = requireApplication(before, name);
     if (salts.length === 1)
       throw new CliError(
         'not-rotating',
         ExitCode.failed,
         `${name} has only one secret, and that stays valid; begin with a rotation`,
       );
-    const { oldConnections, warnings } = await this.#usersOfOldSecret(rotating);
+    const { oldConnections, warnings } = await this.#usersOfOldSecret(name, before);
     const view = await this.#edit(name, (held) => ({ salts: held.salts.filter((salt) => salt !== salts[0]) }));
     return { ...describe(name, view), oldConnections, warnings: [...warningsOf(view), ...warnings] };
   }
 
-  async #usersOfOldSecret({
-    name,
-    salts,
-  }: WireApplication): Promise<{ oldConnections: OldConnection[]; warnings: string[] }> {
-    const { connections, missing } = await clusterConnections(this.#options.client, {
-      timeoutMs: CONNECTIONS_TIMEOUT_MS,
-    });
+  async #usersOfOldSecret(
+    name: string,
+    view: RegistryView,
+  ): Promise<{ oldConnections: OldConnection[]; warnings: string[] }> {
+    const { salts } = requireApplication(view, name);
+    const { connections, missing } = await readConnections(view, this.#options);
     return {
       oldConnections: connections
         .filter(({ clientKey }) => clientKey === keyIdOfApplication(name, salts[0]))
         .map(({ address, node, protocol, clientName, idleMs }) => ({ address, node, protocol, clientName, idleMs })),
-      warnings: missing.map(({ node }) => `node ${node} has not said which of its connections use the earlier secret`),
+      warnings: missing.map((node) => `node ${node} has not said which of its connections use the earlier secret`),
     };
   }
 

@@ -3,6 +3,7 @@ import { impossibleRemovalText } from '../cluster/reconfiguration/impossible-rem
 import { lossOf } from '../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../model/away-text.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
+import { isMissedBy, readStatuses } from './node-statuses.js';
 
 const PROBE_MS = 1000;
 
@@ -13,27 +14,16 @@ export interface AwayNodes {
   readonly advice: string | undefined;
 }
 
-interface PeerStatus {
-  readonly number: number;
-  readonly members?: readonly { readonly number: number; readonly reachable?: boolean }[];
-  readonly fenced?: readonly number[];
-}
-
 const NONE: AwayNodes = { numbers: [], advice: undefined };
 
 /** Finds, within about a second, the nodes that answer neither this client nor the first node that does. */
 export async function findAwayNodes(client: Client): Promise<AwayNodes> {
-  const ask = async (node: number): Promise<PeerStatus> =>
-    (await client.admin.status(node, { timeoutMs: PROBE_MS })) as unknown as PeerStatus;
-  const answers = new Map((client.topology?.nodes ?? []).map(({ number }) => [number, ask(number)]));
-  const first = await Promise.any(answers.values()).catch(() => undefined);
+  const nodes = (client.topology?.nodes ?? []).map(({ number }) => number);
+  const { statuses } = await readStatuses(client, nodes, PROBE_MS);
+  const first = statuses.find(({ fenced }) => fenced?.length) ?? statuses.at(0);
   if (first === undefined) return NONE;
-  const { members = [], fenced = [] } = first;
-  const suspects = [...answers.keys()].filter(
-    (node) => fenced.includes(node) || members.some(({ number, reachable }) => number === node && reachable === false),
-  );
-  const outcomes = await Promise.allSettled(suspects.map((node) => answers.get(node)));
-  const numbers = suspects.filter((_, at) => outcomes[at].status === 'rejected');
+  const { fenced = [] } = first;
+  const numbers = nodes.filter((node) => isMissedBy(first, node) && !statuses.some(({ number }) => number === node));
   if (numbers.length === 0) return NONE;
   const topology = await client.admin.topology(first.number, { timeoutMs: PROBE_MS }).catch(() => undefined);
   return { numbers, advice: topology && adviceFor(topology, numbers, fenced) };

@@ -16,6 +16,7 @@ import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type DatabaseLimit, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { FILLED_SHARE_MAX, LIMIT_NAMES } from '../../model/limit-states.js';
 import type { SizeLimits } from '../../model/long-commands.js';
+import { readStatuses } from '../../provisioning/node-statuses.js';
 import { BUDGET_SHARE } from '../../serial/collections/eviction-budgets.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { bytesOfEntry } from '../entry.js';
@@ -70,14 +71,15 @@ export class Room {
   static async read(options: RoomOptions): Promise<Room> {
     const { client, timeoutMs } = options;
     const topology = await readTopology(options);
-    const answers = await Promise.allSettled(
-      topology.nodes.map(({ number }) => client.admin.status(number, { timeoutMs })),
-    );
-    const nodes = answers.flatMap((answer) =>
-      answer.status === 'fulfilled' ? [answer.value as unknown as NodeRoom] : [],
-    );
-    if (nodes.length === 0 && answers[0].status === 'rejected') throw answers[0].reason;
-    return new Room(topology, nodes, options);
+    const numbers = topology.nodes.map(({ number }) => number);
+    const { statuses, errors } = await readStatuses<NodeRoom>(client, numbers, timeoutMs);
+    if (statuses.length === 0) throw errors[0];
+    return new Room(topology, statuses, options);
+  }
+
+  /** The room of an empty cluster once its partitions lie as in `topology`. */
+  placedAs(topology: WireTopology): Room {
+    return new Room(topology, this.#nodes, this.#options);
   }
 
   /** Whether an operator has limited the memory or the keys of a node, or of a database. */
