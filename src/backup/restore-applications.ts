@@ -7,6 +7,7 @@ import {
   RESTORING_SALT,
   Removal,
   type WireApplication,
+  type WireTopology,
 } from '@memdb/protocol';
 import { withoutShrinking } from '@memdb/protocol/internal';
 import { withEvennessNoted } from '../cluster/epochs/even-applications.js';
@@ -15,6 +16,7 @@ import { DatabaseRange } from '../model/database-range.js';
 import { ApplicationRegistry, findApplication, type RegistryOptions } from '../provisioning/application-registry.js';
 import { beingRemoved } from '../provisioning/applications.js';
 import { findFreeRange, isFreeRange, requireFreeName } from '../provisioning/free-place.js';
+import { afterRebalance } from '../provisioning/reconfiguration-room.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { BackupContents } from './backup-contents.js';
 import { BackupLogs } from './backup-logs.js';
@@ -85,11 +87,12 @@ export async function reserveApplication({ saved, first }: ApplicationPart, opti
 
 /**
  * Spreads the applications of a whole restore over an empty cluster, if they would crowd some nodes. They are entered without a secret
- * for that, and the rebalance has nothing to copy yet.
+ * for that, and the rebalance has nothing to copy yet. `requireRoom` gets the placement to come, before anything has changed.
  */
 export async function placeApplications(
   applications: readonly WireApplication[],
   options: ApplicationOptions,
+  requireRoom: (topology: WireTopology) => Promise<void>,
 ): Promise<void> {
   const { client, timeoutMs, onWarning } = options;
   const registry = new ApplicationRegistry(options);
@@ -98,10 +101,12 @@ export async function placeApplications(
   if (view === undefined) return;
   const absent = placed.filter(({ name }) => findApplication(view, name) === undefined);
   const all = [...view.newest.all, ...absent];
-  if (!hasUnevenApplications(withEvennessNoted({ ...view.topology, applications: { revision: 0, all } }))) return;
+  const entered = withEvennessNoted({ ...view.topology, applications: { revision: 0, all } });
+  if (!hasUnevenApplications(entered)) return;
   const warn = (why: string): void =>
     onWarning(`the applications will lie unevenly (${why}); run memdb rebalance afterwards`);
   if (view.absent.length > 0) return warn(`node ${view.absent.join(' and node ')} is away`);
+  await requireRoom(afterRebalance(entered));
   try {
     for (const saved of absent)
       await registry.change(

@@ -204,9 +204,8 @@ async function planRestore(
         Object.keys(counts.databases).map((one) => part.targetOf(Number(one))),
       );
     await requireNoCounters(client, contents.counters(), timeoutMs);
-    if (part.isWhole) await placeApplications(applications, options);
   }
-  const room = await Room.read(options);
+  let room = await Room.read(options);
   const present = new Map(room.topology.settings.map(({ name, value }) => [name, value]));
   const differing = (part.isWhole ? settingsOf(logs) : []).filter(({ name, value }) => present.get(name) !== value);
   // An old limit could make a database evict keys that are not the backup's.
@@ -217,8 +216,15 @@ async function planRestore(
   const settings = differing.filter(
     (one) => (existing === 'overwrite' || !present.has(one.name)) && !isOfLiveDatabase(one),
   );
-  if (!options.skipsSizeCheck)
-    await room.require(demand, 'nothing is restored', { keepsExisting: existing === 'merge', settings });
+  const requireFit = async (into: Room): Promise<void> => {
+    if (!options.skipsSizeCheck)
+      await into.require(demand, 'nothing is restored', { keepsExisting: existing === 'merge', settings });
+  };
+  if (existing === 'refuse' && part.isWhole && applications.length > 0) {
+    await placeApplications(applications, options, (topology) => requireFit(room.placedAs(topology)));
+    room = await Room.read(options);
+  }
+  await requireFit(room);
   return {
     contents,
     markers,

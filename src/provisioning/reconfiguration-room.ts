@@ -123,6 +123,12 @@ export function roomRefusalOfRequest(
   return roomRefusal(peakOfRequests(topology, [request], reports), override, request.kind);
 }
 
+/** The topology after the pending reconfiguration, and a rebalance. */
+export function afterRebalance(topology: WireTopology): WireTopology {
+  const whenDone = (begun: WireTopology): WireTopology => resultOf(stepsUntilDone(begun)).at(-1) ?? begun;
+  return whenDone(beginReconfiguration(whenDone(topology), [{ kind: 'rebalance' }]));
+}
+
 function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, number) => sum + number, 0);
 }

@@ -250,3 +250,30 @@ test.serial(
     t.deepEqual(to.cluster.topology?.applications?.all, from.cluster.topology?.applications?.all);
   },
 );
+
+test.serial(
+  'a whole restore is judged by the placement to come, and enters no application if it does not fit',
+  async (t) => {
+    const from = new BackupStage(1, { awaits: true });
+    const [small, enough] = [2, 4].map(
+      (mebibytes) =>
+        new BackupStage(6, { awaits: true, nodes: 6, partitions: 16, memoryBytesMax: mebibytes * 2 ** 20 }),
+    );
+    for (const one of crowdingApplications(small.cluster.topology as WireTopology, 2, 2 ** 22)) {
+      await from.settle(operatorOf(from).registry.change(one.name, () => one));
+      await from.fill(one.first, 'k', 64, 'x'.repeat(30_000));
+    }
+    await from.backup();
+    await t.throwsAsync(small.restore({ target: from.target(), client: await small.admin() }), {
+      code: 'does-not-fit',
+    });
+    t.is(small.cluster.topology?.applications, undefined);
+    t.like(await enough.restore({ target: from.target(), client: await enough.admin() }), { written: 128 });
+  },
+);
+
+staged('a new application has no database in use', {}, async (t, stage) => {
+  await operatorOf(stage).create('shop', { memory: LIMIT });
+  await stage.pause(1500);
+  t.deepEqual((await stage.db.admin.status()).databases, []);
+});
