@@ -1,5 +1,6 @@
 import { placementOf, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
+import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
 import { Applications, warningsOf } from '../../src/provisioning/applications.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { crowdingApplications } from '../provisioning/staged-applications.js';
@@ -103,4 +104,33 @@ test.serial('after memdb rebalance, twelve nodes hold four applications of which
   for (const { first } of applications) t.is(await settle(options.client.database(first).get('k24')), value);
   t.regex((await memdb('rebalance')).text, /nothing moves/);
   t.not((await settle(operator.create('fifth', { memory: '1MiB' }))).warnings.length, 0);
+});
+
+test.serial('a rebalance tells an abort from applications that have changed in its last step', async (t) => {
+  const { world, cluster, memdb } = running({ nodes: 6, partitions: 32, awaits: true }, false);
+  const ports = world.createPorts('admin', true);
+  const options = operatorOptions(cluster, ports, 10_000);
+  const { registry } = new Applications(options);
+  const applications = crowdingApplications(cluster.topology as WireTopology, 4, 2 ** 20);
+  const enter = async (some: typeof applications): Promise<void> => {
+    for (const one of some) await registry.change(one.name, () => one);
+  };
+  const rebalanceWith = async (meanwhile: () => Promise<unknown>): ReturnType<typeof memdb> => {
+    const interfere = async (): Promise<void> => {
+      const copies = (now?: WireTopology): boolean => now?.pending !== undefined && !isConnecting(now);
+      while (!copies(cluster.node('n1').topology)) await options.pause(1);
+      cluster.node('n1').reconfigurer?.submit({ kind: 'pause' }, false);
+      await options.pause(2000);
+      await meanwhile();
+    };
+    return (await Promise.all([memdb('rebalance', '--yes'), interfere()]))[0];
+  };
+  await world.settle(enter(applications.slice(0, 2)), world.nowMs + 60_000);
+  t.regex((await rebalanceWith(() => options.client.admin.change({ kind: 'abort' }))).text, /was aborted/);
+  const { code, text } = await rebalanceWith(async () => {
+    await enter(applications.slice(2));
+    await options.client.admin.change({ kind: 'resume' });
+  });
+  t.is(code, 0, text);
+  t.regex(text, /run memdb rebalance again/);
 });

@@ -1,3 +1,4 @@
+import type { ClusterTopology } from '@memdb/client';
 import { hasUnevenApplications, isBalanced, isTakenUp, placementOf } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { peakOfRequests } from '../../provisioning/reconfiguration-room.js';
@@ -22,6 +23,8 @@ const OF_APPLICATIONS = {
   done: 'the applications are spread evenly; memdb databases shows where they lie',
   begun: 'applications move to the nodes that have room',
 };
+const UNEVEN_AGAIN =
+  'the data has moved, but applications have changed meanwhile; run memdb rebalance again to spread those';
 
 /** `memdb rebalance`: moves the partitions into copysets, gives the replicas of each one order, and evens the applications out. */
 export function registerRebalance(program: Command, context: CliContext): void {
@@ -37,10 +40,12 @@ export function registerRebalance(program: Command, context: CliContext): void {
       }
       const hasCopysets = placementOf(topology) === 'copysets';
       const isForApplications = hasCopysets && hasUnevenApplications(topology);
+      const texts = isForApplications ? OF_APPLICATIONS : OF_COPYSETS;
       const plan = {
         request: { kind: 'rebalance' },
-        isDone: isBalanced,
-        ...(isForApplications ? OF_APPLICATIONS : OF_COPYSETS),
+        isDone,
+        ...texts,
+        done: (now: ClusterTopology) => (isBalanced(now) ? texts.done : UNEVEN_AGAIN),
       } as const;
       if (isTakenUp(topology, plan.request)) return { ...plan, question: undefined };
       if (hasCopysets && !isForApplications)
@@ -55,5 +60,12 @@ export function registerRebalance(program: Command, context: CliContext): void {
       requireRoom(peakOfRequests(topology, [plan.request], reports), options, 'rebalance');
       return plan;
     }),
+  );
+}
+
+/** An application that changes in the last step may leave it uneven. An abort leaves the earlier table, or a partial placement. */
+function isDone(topology: ClusterTopology, taken = topology): boolean {
+  return (
+    isBalanced(topology) || (placementOf(topology) === 'copysets' && topology.owners.join() !== taken.owners.join())
   );
 }

@@ -35,8 +35,8 @@ export interface ReconfigurationPlan {
   readonly details?: Readonly<Record<string, JsonValue>>;
   /** The confirmation prompt; undefined if none is needed. */
   readonly question: string | undefined;
-  /** Whether the reconfiguration is complete. Called only after it has begun. */
-  readonly isDone: (topology: ClusterTopology) => boolean;
+  /** Whether the reconfiguration is complete. Called only after it has begun, which it had in `taken`. */
+  readonly isDone: (topology: ClusterTopology, taken?: ClusterTopology) => boolean;
   /**
    * For a request that acts on the reconfiguration in progress (pause, abort): returns an error message if the
    * reconfiguration ended before the request took effect, otherwise undefined.
@@ -45,7 +45,7 @@ export interface ReconfigurationPlan {
   /** The address of the node that the reconfiguration removes. */
   readonly leaves?: string;
   /** The messages for a reconfiguration that is complete, and for one that has only begun. */
-  readonly done: string;
+  readonly done: string | ((topology: ClusterTopology) => string);
   readonly begun: string;
 }
 
@@ -112,7 +112,7 @@ class ReconfigurationFollower {
     const late = this.#plan.tooLate?.(taken);
     if (late !== undefined) throw new CliError('no-change', ExitCode.failed, late);
     let topology = taken;
-    while (waits && !isDone(topology)) {
+    while (waits && !isDone(topology, taken)) {
       // A reconfiguration that is neither pending nor complete was aborted.
       if ([request, ...alongside].some((each) => isAborted(taken, topology, each))) {
         throw new CliError('change-aborted', ExitCode.failed, abortedText(topology, request));
@@ -121,10 +121,11 @@ class ReconfigurationFollower {
       await this.#context.io.pause(POLL_MS);
       topology = await this.#fetchNewestTopology(topology);
     }
-    const isOver = isDone(topology);
+    const isOver = isDone(topology, taken);
+    const text = isOver ? done : begun;
     report.result(
       { change: request.kind, epoch: topology.epoch, done: isOver, ...this.#plan.details },
-      `${isOver ? done : begun}\n`,
+      `${typeof text === 'string' ? text : text(topology)}\n`,
     );
     return topology;
   }
