@@ -4,6 +4,7 @@ import { DatabaseRange } from '../model/database-range.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { RegistryOptions, RegistryView } from './application-registry.js';
 import { databasesWithKeys, isFreeRange } from './free-place.js';
+import { readConnections } from './open-connections.js';
 
 /** The application on its way to `count` databases. Throws `CliError` if it cannot get there. */
 export async function resized(
@@ -29,10 +30,21 @@ export async function resized(
   if ([...view.byNode.values()].some(({ granted }) => granted.databases.some((one) => returned.has(one))))
     throw keepsDatabases(name, 'an access key in the keys file has them too. Remove that first');
   const used = (await databasesWithKeys(returned, options)).map((database) => database - first);
-  if (used.length === 0) return { ...held, shrinking: { count, stage: 'closing' } };
-  const least = Math.max(...used) + 1;
-  const instead = least < held.count ? `, or keep ${least} databases` : '';
-  throw keepsDatabases(name, `its Redis store has keys in database ${used.join(' and ')}. Delete them${instead}`);
+  if (used.length > 0) {
+    const least = Math.max(...used) + 1;
+    const instead = least < held.count ? `, or keep ${least} databases` : '';
+    throw keepsDatabases(name, `its Redis store has keys in database ${used.join(' and ')}. Delete them${instead}`);
+  }
+  // ioredis, for one, goes on in database 0 if it cannot select its own again, and would write and flush there.
+  for (const { database, address, clientName } of (await readConnections(view, options)).connections)
+    if (database !== undefined && returned.has(database)) {
+      const from = clientName ? `${address} (${JSON.stringify(clientName)})` : address;
+      throw keepsDatabases(
+        name,
+        `the connection from ${from} has selected database ${database - first}. Give its program another database first`,
+      );
+    }
+  return { ...held, shrinking: { count, stage: 'closing' } };
 }
 
 export function keepsDatabases(name: string, why: string): CliError {

@@ -1,10 +1,12 @@
-import { databaseKeyPrefix, viewOf } from '@memdb/protocol';
+import { databaseKeyPrefix, parseUrl, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import { findApplication } from '../../src/provisioning/application-registry.js';
+import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { rootKeyOf } from '../../src/serial/spreading/root-keys.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient } from '../harness/simulator/actors/client/application-access.js';
+import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { createApplication, operatorOf } from './staged-applications.js';
 
 const memory = '1MiB';
@@ -68,6 +70,17 @@ staged('only empty databases are given back, and free ones can be taken again', 
   await stage.pause(100);
   for (const client of [db, later]) await client.atomic(2).set('k', 'again');
   t.is(await db.atomic(0).get('k'), 'stays');
+});
+
+staged('an empty database stays while a program has selected it', { redis: true }, async (t, stage) => {
+  const operator = operatorOf(stage);
+  const { secret } = parseUrl((await operator.create('shop', { memory, databases: 3 })).clientUrl);
+  await new RedisConnection(stage.ports, 'n1', [
+    ['AUTH', redisPassword(secret)],
+    ['SELECT', '1'],
+  ]).settled;
+  await t.throwsAsync(operator.set('shop', { databases: 1 }), { message: /from \S+ has selected database 1\./ });
+  t.like(await operator.set('shop', { databases: 2 }), { databases: 2 });
 });
 
 staged('a write that comes just before the closing keeps its database', { nodes: 3 }, async (t, stage) => {
