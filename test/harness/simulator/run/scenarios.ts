@@ -18,6 +18,7 @@ import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
 import { simulateJoins } from './simulate-joins.js';
 import { simulateKeyRotations } from './simulate-key-rotations.js';
+import { simulateLateWrites } from './simulate-late-writes.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
@@ -51,6 +52,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['joins', simulateJoins],
   ['growth', simulateGrowth],
   ['crowding', simulateCrowding],
+  ['late-writes', simulateLateWrites],
   ['promotions', simulatePromotions],
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],

@@ -58,6 +58,10 @@ export function simRedis(
   };
 }
 
+/** A script with this comment takes `SLOW_SCRIPT_MS` in its thread. */
+export const SLOW_SCRIPT = '--[[slow]]';
+const SLOW_SCRIPT_MS = 4500;
+
 /** The real Lua machine and the real code of threads, on virtual time. Some operations have so few steps that they may be abandoned anywhere. */
 export function simLua({ timers, random }: SimPorts, hasUsualFuel = false, mayBeSlow: () => boolean = () => true): Lua {
   return {
@@ -74,10 +78,11 @@ export function simLua({ timers, random }: SimPorts, hasUsualFuel = false, mayBe
       }, events.onQuery);
       return {
         post: (request) => {
-          const ms =
+          const drawnMs =
             random.uint32() % LONG_THREAD_RARITY === 0 && mayBeSlow()
               ? LONG_THREAD_MS
               : THREAD_MS[random.uint32() % THREAD_MS.length];
+          const ms = byteText(request.commands).includes(SLOW_SCRIPT) ? SLOW_SCRIPT_MS : drawnMs;
           // The pages may change before they are read, and before the result arrives.
           timers.start(ms / 2, () => {
             if (hasEnded) return;
