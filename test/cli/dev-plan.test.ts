@@ -120,6 +120,7 @@ test('the commands that memdb dev suggests name only nodes that are still member
     manager: null,
   };
   const text = clusterReadyMessage({ ...cluster, nodes }, '.memdb', 'npx memdb');
+  t.regex(text, /npx memdb app create shop/);
   t.regex(text, /^MemDB serves: 3 nodes, data in \.memdb\n/);
   t.notRegex(text, /node3|null/);
   t.regex(text, /npx memdb kill 40\n {2}npx memdb dev start 4\n/);

@@ -33,6 +33,9 @@ export function clusterReadyMessage(cluster: ClusterFile, directory: string, mem
   const data = dataOption(directory);
   const adminUrl = findsItself ? '' : ` --url '${cluster.adminUrl}'`;
   const adminKey = /^memdb:\/\/([^@]*)@/.exec(cluster.adminUrl)?.[1] ?? '';
+  const application = findsItself
+    ? `\nGive your program its own keys, Redis and memory limit, as in production:\n  ${memdb} app create shop --memory 512MiB\n`
+    : '';
   const last = members.at(-1);
   const redis = cluster.redisUrl === null ? '' : redisText(cluster.redisUrl, cluster.redisCluster);
   const http =
@@ -43,7 +46,7 @@ ${[...rows, ...manager, ...grpc].join('\n')}
 
 Try it from another terminal, in this directory:
 ${[...environment, ...['set greeting hello', 'get greeting', 'quorum-get greeting'].map((words) => `  ${memdb} ${words}`)].join('\n')}
-
+${application}
 See a node die, and come back:
   ${memdb} kill ${last?.number}${adminUrl}
   ${memdb} dev start ${last?.place}${data}
