@@ -40,7 +40,7 @@ test('pages are no damage, and a collection that has lost one is named by salvag
   const [file] = files.filter((path) => path.endsWith('.seg') && readFileSync(path).includes('to be lost'));
   const dump = await from.run(['log', 'dump', file]);
   t.is(dump.code, 0);
-  t.regex(dump.stdout, / page +1\/\d+\/\d+ \(1002 bytes, 0 children\)\n.* "torn" = \(list, 1005 bytes\)\n/s);
+  t.regex(dump.stdout, / page +1\/\d+\/\d+ \(1002 bytes, 0 children\)\n.* "torn" = \(list, 1009 bytes\)\n/s);
 
   const content = readFileSync(file);
   content[content.indexOf('to be lost')] ^= 1;

@@ -111,8 +111,12 @@ test.serial(
     }
 
     network.limit(1, 256);
+    await within(
+      deadlineMs,
+      () => network.limited(1) > 0,
+      () => 'the limit to hold a packet back',
+    );
     await load.more('acknowledged', 300);
-    t.true(network.limited(1) > 0);
     network.unlimit(1);
     await healed(t, cluster);
   },

@@ -55,14 +55,12 @@ test.serial('clients of Redis Cluster go on when the master of their map is kill
   const first = await masterOf(cluster);
   const addresses = [0, 1, 2].map((at) => cluster.clusterAddresses[(first + at) % 3]);
   const writers = await startClusterWriters(t, addresses, passwordOf(cluster));
-  const redis = new Redis(`redis://${addresses[0]}`, { password: passwordOf(cluster) });
-  const [[, , , [, secondPort]]] = (await redis.cluster('SLOTS')) as unknown[][][][];
-  redis.disconnect();
-  for (const victim of [first, cluster.clusterAddresses.findIndex((one) => one.endsWith(`:${secondPort}`))]) {
+  // The map names the proposer, so the master need not be the same after its return.
+  for (let kills = 0, victim = first; kills < 2; kills++) {
     await cluster.node(victim).kill();
     await untilAllWrite(writers);
     await cluster.node(victim).start();
-    t.is(await masterOf(cluster), first);
+    victim = await masterOf(cluster);
     await untilAllWrite(writers);
   }
   reportWriters(t, writers);
