@@ -132,6 +132,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
     const cursor = store.logCursor(0);
     while (cursor.next()) {
       if (cursor.node !== node.number || cursor.counter === 0 || isPaxosRecordKind(cursor.kind)) continue;
+      if (cursor.kind === RecordKind.tombstone && owed.isReceived(node.number, cursor.lsn)) continue;
       const { bytes, view } = cursor.segment;
       const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, replication.hashSeed);
       const partition = partitionOfHash(hash, replication.sets.partitions);

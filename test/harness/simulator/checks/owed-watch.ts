@@ -46,6 +46,8 @@ export class OwedWatch {
   readonly #epochsWithout: Map<string, number> = new Map();
   /** By node, replica and LSN. */
   readonly #refused: Set<string> = new Set();
+  /** By node: the LSNs of the records that peers have sent it. */
+  readonly #received: Map<number, Set<number>> = new Map();
 
   constructor(world: SimWorld, cluster: SimCluster, broken: BrokenPromises) {
     this.#world = world;
@@ -53,15 +55,29 @@ export class OwedWatch {
     this.#broken = broken;
   }
 
-  /** Hooks into a process that has become a member, to see which of its writes a replica refuses for a serial key. */
-  listen({ replication, number }: Node): void {
-    if (replication === undefined) return;
+  /** Hooks into a process that has become a member, to see what it receives, and which of its writes a replica refuses for a serial key. */
+  listen({ replication, store, number }: Node): void {
+    if (replication === undefined || store === undefined) return;
+    const received = new Set([...(this.#received.get(number) ?? [])].filter((lsn) => lsn <= store.lastLsn));
+    this.#received.set(number, received);
+    const ingestRun = store.ingestRun.bind(store);
+    store.ingestRun = (...run) => {
+      const firstLsn = store.lastLsn + 1;
+      const isStored = ingestRun(...run);
+      for (let lsn = firstLsn; lsn <= store.lastLsn; lsn++) received.add(lsn);
+      return isStored;
+    };
     const { writes } = replication;
     const onRefused = writes.onRefused.bind(writes);
     writes.onRefused = (replica, lsn, held, isSerial) => {
       if (isSerial) this.#refused.add(`${number} ${replica} ${lsn}`);
       onRefused(replica, lsn, held, isSerial);
     };
+  }
+
+  /** The tombstone of an expired value has the stamp of the value's coordinator, also if another replica has written and streamed it. */
+  isReceived(node: number, lsn: number): boolean {
+    return this.#received.get(node)?.has(lsn) === true;
   }
 
   /** Such a write does not count as acknowledged, and the replica holds nothing newer once it has purged that key. */
