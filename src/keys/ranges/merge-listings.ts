@@ -6,8 +6,6 @@ import { latin1Of } from '../../model/page.js';
 import { type Listing, Standing } from './listing.js';
 import type { Hint, ListingRequest } from './messages.js';
 
-/** A merge leaves at most this many names to a `get` that seem absent. */
-const DOUBTS_MAX = 256;
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
 
@@ -82,7 +80,8 @@ export interface Merged {
 
 /**
  * Merges the listings of a quorum of each replica set (docs/design/ranges.md#a-page). It goes only as far as all of them reach, the
- * **horizon**, and ends after `request.limit` likely rows or `bytesMax`. A name on which no quorum agrees is left `unread`. Hot path.
+ * **horizon**, and ends after `request.limit` likely rows, `bytesMax` or `doubtsMax`. A **doubt** is a name on which no quorum agrees,
+ * and is left `unread`. Hot path.
  */
 export function mergeListings(
   listings: readonly MemberListing[],
@@ -90,6 +89,7 @@ export function mergeListings(
   sets: Pick<ReplicaSets, 'ofHash'>,
   wallMs: number,
   bytesMax: number,
+  doubtsMax: number,
 ): Merged {
   const { isReverse, prefixLength, delimiter, wantsValues } = request;
   let horizon = isReverse ? request.from : request.to;
@@ -98,7 +98,7 @@ export function mergeListings(
   const hints: SetHint[] = [];
   const holders: MemberListing[] = [];
   let rowsLeft = request.limit;
-  let doubtsLeft = DOUBTS_MAX;
+  let doubtsLeft = doubtsMax;
   let bytesLeft = bytesMax;
   for (
     let count = findNextName(listings, holders, isReverse);
@@ -129,7 +129,7 @@ export function mergeListings(
       rows.push(row);
       row.hasSkipped = seemsPresent && folderLength !== 0;
       if (seemsPresent) rowsLeft--;
-      else doubtsLeft--;
+      if (agreed === undefined) doubtsLeft--;
       bytesLeft -= row.shownLength + (row.state === 'unread' ? valueLength : row.valueLength);
     }
     for (let at = 0; at < count; at++) holders[at].listing.advance();

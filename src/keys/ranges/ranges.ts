@@ -46,6 +46,10 @@ const HEDGE_MS = 60;
  * dead that is silent for twice as long.
  */
 const [DUE_MS, DUE_SHARE] = [250, 1 / 8];
+/** A page waits for this share of its timeout for a slow replica that could spare its keys their rounds. */
+const PATIENCE_SHARE = 1 / 2;
+/** The first step of a page reads so many doubts, and each further one twice as many. So a page advances even where rounds are slow. */
+const [DOUBTS_FIRST, DOUBTS_MAX] = [24, 256];
 /** A step that had to be given up begins again after this share of the page's age. */
 const RETRY_SHARE = 1 / 4;
 
@@ -72,6 +76,8 @@ interface Call {
   readonly beganAtMs: number;
   readonly dueAtMs: number;
   step: Step | undefined;
+  /** How many doubts its next step may read. */
+  doubtsMax: number;
   /** When it joins the queue again; infinite unless it waits for that. */
   retryAtMs: number;
   /** Whether its last step has lacked an index. */
@@ -149,6 +155,7 @@ export class Ranges {
       beganAtMs: nowMs,
       dueAtMs: nowMs + Math.min(DUE_MS, DUE_SHARE * (deadlineMs - nowMs)),
       step: undefined,
+      doubtsMax: DOUBTS_FIRST,
       retryAtMs: Number.POSITIVE_INFINITY,
       isBuilding: false,
     };
@@ -233,7 +240,7 @@ export class Ranges {
     cover.extend(asks, this.#options.turn.nowMs, request.wantsValues, wantsAll);
     for (let at = first; at < asks.length; at++) this.#send(step, asks[at]);
     if (cover.setWithoutQuorum(asks, isListed) === undefined) {
-      if (!wantsAll || !asks.some(isWaiting)) this.#merge(step);
+      if (!wantsAll || !asks.some((ask) => this.#isWorthWaitingFor(ask, call))) this.#merge(step);
     } else if (!asks.some(isWaiting)) this.#onStuck(step);
   }
 
@@ -289,7 +296,8 @@ export class Ranges {
     step.isMerged = true;
     call.isBuilding = false;
     const listings = asks.filter(isListed) as MemberListing[];
-    const merged = mergeListings(listings, request, sets, turn.wallMs, call.page.bytesLeft);
+    const merged = mergeListings(listings, request, sets, turn.wallMs, call.page.bytesLeft, call.doubtsMax);
+    call.doubtsMax = Math.min(DOUBTS_MAX, 2 * call.doubtsMax);
     const unread = merged.rows.filter(({ state }) => state === 'unread');
     if (unread.length === 0) this.#finishStep(call, merged, undefined);
     else this.#readRows(step, merged, unread);
@@ -417,6 +425,19 @@ export class Ranges {
       if (isWaiting(ask) && nowMs - ask.atMs > HEDGE_MS + 2 * roundTripMs) ask.state = 'late';
     }
     this.#advance(step);
+  }
+
+  /**
+   * Whether to wait for a replica that could prove openings decided. A late one may only be slow: nobody can list in its place, and a
+   * round for each key would slow it down further.
+   */
+  #isWorthWaitingFor({ member, state, atMs }: Ask, { beganAtMs, dueAtMs, replyTo }: Call): boolean {
+    if (state !== 'late') return state === 'waiting';
+    const { health, links, turn } = this.#options;
+    const { nowMs } = turn;
+    if (nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
+    if (!health.isResponsive(member) || health.isDiskHung(member)) return false;
+    return nowMs - (links[member]?.heardMs ?? atMs) < dueAtMs - beganAtMs || health.reportOf(member)?.isBusy === true;
   }
 }
 

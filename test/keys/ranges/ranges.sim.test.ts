@@ -38,6 +38,33 @@ test('a page takes one listing from each of a majority, for plain and serial key
     t.deepEqual(await costOf(cluster, () => keysOf(db, { prefix: 'cart:', limit: 10 })), [3, 0]);
   }));
 
+test('a page of new serial keys waits for a replica that is only slow, and takes no rounds', (t) =>
+  withClient({}, async (db, cluster) => {
+    const carts = named('cart:', 200);
+    await Promise.all(carts.map((key) => db.json().update(key, () => 1)));
+    await keysOf(db, { prefix: 'cart:' });
+    const { world, names } = cluster;
+    for (const name of names) for (const other of names) if (name !== other) world.network.link(name, other).clog(100);
+    const [, reads] = await costOf(cluster, async () => t.deepEqual(await keysOf(db, { prefix: 'cart:' }), carts));
+    t.is(reads, 0);
+  }));
+
+test('many pages of new serial keys advance with a node dead, although their rounds outlast the timeout', (t) =>
+  withClient({}, async (db, cluster) => {
+    const scopes = Array.from({ length: 8 }, (_, at) => `cart:${at}:`);
+    for (const prefix of scopes) await Promise.all(named(prefix, 500).map((key) => db.json().update(key, () => 1)));
+    await keysOf(db, { prefix: 'cart:', limit: 1 });
+    cluster.crash('n3');
+    await pass(cluster, 1000);
+    cluster.world.network.link('n1', 'n2').clog(300);
+    cluster.world.network.link('n2', 'n1').clog(300);
+    const found = await Promise.all(scopes.map((prefix) => keysOf(db, { prefix })));
+    t.deepEqual(
+      found,
+      scopes.map((prefix) => named(prefix, 500)),
+    );
+  }));
+
 test('the head of a queue costs what a fresh one does, although a dead node keeps its tombstones', (t) =>
   withClient({}, async (db, cluster) => {
     const jobs = named('job:', 2510);
