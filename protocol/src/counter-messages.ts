@@ -24,6 +24,9 @@ const SUBTRACT_OPTION_BIT = 1;
 
 /** The largest amount that an add may carry: 2^63, whose negation still fits an i64. */
 const AMOUNT_MAX: bigint = 2n ** 63n;
+/** An amount is encoded here, since a DataView of a short body would make V8 move that body off its heap. */
+const AMOUNT: Uint8Array = new Uint8Array(COUNTER_AMOUNT_BYTES);
+const AMOUNT_VIEW: DataView = new DataView(AMOUNT.buffer);
 
 /**
  * The body of a counterAdd; a negative `amount` is subtracted. Throws MemDbError `counter-overflow` for an amount
@@ -37,10 +40,13 @@ export function encodeCounterAdd(consistency: number, name: Uint8Array, amount: 
     throw new MemDbError('counter-overflow', `${amount} does not fit into the 64-bit range of a counter.`);
   }
   const body = new Uint8Array(NAME_OFFSET + name.length + COUNTER_AMOUNT_BYTES);
-  const view = new DataView(body.buffer);
-  view.setUint32(0, consistency | ((amount < 0n ? SUBTRACT_OPTION_BIT : 0) << 8) | (name.length << 16), true);
+  body[0] = consistency;
+  body[1] = amount < 0n ? SUBTRACT_OPTION_BIT : 0;
+  body[2] = name.length;
+  body[3] = name.length >>> 8;
   body.set(name, NAME_OFFSET);
-  view.setBigUint64(NAME_OFFSET + name.length, magnitude, true);
+  AMOUNT_VIEW.setBigUint64(0, magnitude, true);
+  body.set(AMOUNT, NAME_OFFSET + name.length);
   return body;
 }
 
