@@ -254,6 +254,20 @@ test('calls made in one event loop turn are sent in one write per node', async (
   t.true(fake.world.eventsRun - before < 120, `${fake.world.eventsRun - before} events`);
 });
 
+test('the first reads of a turn leave an idle connection before the turn ends, and writes do not', async (t) => {
+  const fake = new FakeWorld(1);
+  const { network } = fake.world;
+  const db = await fake.connect();
+  const sentAtOnce = async (call: () => Promise<unknown>): Promise<number> => {
+    const before = network.messages;
+    const calls = Array.from({ length: 100 }, call);
+    const sent = network.messages - before;
+    await fake.settle(Promise.all(calls));
+    return sent;
+  };
+  t.deepEqual([await sentAtOnce(() => db.get('key')), await sentAtOnce(() => db.set('key', 'x'))], [1, 0]);
+});
+
 test('the operation counts in db.stats match the calls that were made', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();

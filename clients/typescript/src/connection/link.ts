@@ -58,6 +58,11 @@ const DIAL_TIMEOUT_MS = 3000;
 const CLOSE_TIMEOUT_MS = 1000;
 /** A send buffer that exceeds this size is flushed at once, rather than at the end of the event loop iteration. */
 const FLUSH_BYTES = 262144;
+/**
+ * So many reads leave an idle connection at once, so that the node works on them while the program makes more. Writes wait for the
+ * end of the iteration, since a second batch would cost each replica a second sync.
+ */
+const FLUSH_READS = 32;
 
 /** How this client proves its identity, and the cluster that it expects. */
 export interface Credentials {
@@ -167,6 +172,7 @@ export class Link implements ConnectionHandler, OperationLink {
   /** How often the node refused a request as `overloaded` since its last success. */
   #refusals = 0;
   #isFlushPlanned = false;
+  #bufferedReads = 0;
   /** The operation whose reply is being read. */
   #replying: Operation | undefined = undefined;
   #failure: MemDbError | undefined = undefined;
@@ -304,6 +310,7 @@ export class Link implements ConnectionHandler, OperationLink {
   /** Writes the requests buffered since the last flush. */
   flush(): void {
     this.#isFlushPlanned = false;
+    this.#bufferedReads = 0;
     if (this.#state === 'closed') return;
     flushTo(this.#out, this.#connection);
     if (this.#connection.retainedBytes() > this.#context.settings.maxRetainedBytes) this.#isCongested = true;
@@ -470,7 +477,9 @@ export class Link implements ConnectionHandler, OperationLink {
   #onRequestBuffered(operation: Operation, bytes: number): void {
     const cost = operation.prepared?.isLongPoll === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
     this.pending.recordWindowCost(operation.correlation, cost);
-    if (this.#out.end > FLUSH_BYTES) this.flush();
+    const isFirstBatch =
+      !operation.hasEffect && ++this.#bufferedReads === FLUSH_READS && this.pending.inFlight === FLUSH_READS;
+    if (isFirstBatch || this.#out.end > FLUSH_BYTES) this.flush();
     else this.#scheduleFlush();
   }
 
