@@ -144,8 +144,8 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     It can run beside import --follow, because a key that differs is looked at again for up to eight seconds. One that
     never stands still counts as a difference, and is marked "keeps changing".`,
   backup: `
-    In --keep, 6m means six minutes. A pause between backups counts as at most half of that time. Use --full when
-    memdb backups --verify has found a changed object.
+    In --keep, 6m means six minutes. With --keep 14d, the first backup after a long pause keeps the restore points of
+    the last seven days before that pause. Use --full when memdb backups --verify has found a changed object.
 
     Without --keep, a directory that has no restore points holds a single backup, which the next one replaces. That
     becomes restore point 1 with --keep, --encrypt-to or --full, or if the new backup has under half of the keys of a
