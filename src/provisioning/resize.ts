@@ -3,6 +3,7 @@ import { openCountOf, withoutShrinking } from '@memdb/protocol/internal';
 import { DatabaseRange } from '../model/database-range.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { RegistryOptions, RegistryView } from './application-registry.js';
+import { findAwayNodes } from './away-nodes.js';
 import { databasesWithKeys, isFreeRange } from './free-place.js';
 import { readConnections } from './open-connections.js';
 
@@ -35,8 +36,9 @@ export async function resized(
     const instead = least < held.count ? `, or keep ${least} databases` : '';
     throw keepsDatabases(name, `its Redis store has keys in database ${used.join(' and ')}. Delete them${instead}`);
   }
+  const { connections, missing } = await readConnections(view, options);
   // ioredis, for one, goes on in database 0 if it cannot select its own again, and would write and flush there.
-  for (const { database, address, clientName } of (await readConnections(view, options)).connections)
+  for (const { database, address, clientName } of connections)
     if (database !== undefined && returned.has(database)) {
       const from = clientName ? `${address} (${JSON.stringify(clientName)})` : address;
       throw keepsDatabases(
@@ -44,6 +46,12 @@ export async function resized(
         `the connection from ${from} has selected database ${database - first}. Give its program another database first`,
       );
     }
+  const away = missing.length === 0 ? [] : (await findAwayNodes(options.client)).numbers;
+  const silent = missing.filter((node) => !away.includes(node));
+  if (silent.length > 0) {
+    const message = `${name} keeps its databases, because node ${silent.join(' and node ')} has not listed its connections, which may have selected one of them. Try again; memdb status shows the state of the nodes`;
+    throw new CliError('nodes-missing', ExitCode.unreachable, message);
+  }
   return { ...held, shrinking: { count, stage: 'closing' } };
 }
 

@@ -1,11 +1,12 @@
-import { databaseKeyPrefix, parseUrl, viewOf } from '@memdb/protocol';
+import { databaseKeyPrefix, MemDbError, parseUrl, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import { findApplication } from '../../src/provisioning/application-registry.js';
+import { Applications } from '../../src/provisioning/applications.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { rootKeyOf } from '../../src/serial/spreading/root-keys.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
-import { applicationClient } from '../harness/simulator/actors/client/application-access.js';
+import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { createApplication, operatorOf } from './staged-applications.js';
 
@@ -81,6 +82,21 @@ staged('an empty database stays while a program has selected it', { redis: true 
   ]).settled;
   await t.throwsAsync(operator.set('shop', { databases: 1 }), { message: /from \S+ has selected database 1\./ });
   t.like(await operator.set('shop', { databases: 2 }), { databases: 2 });
+});
+
+staged('no database is given back while a live node does not list its connections', { nodes: 3 }, async (t, stage) => {
+  await operatorOf(stage).create('shop', { memory, databases: 2 });
+  const options = operatorOptions(stage.cluster, stage.ports, 10_000);
+  const { admin } = options.client;
+  const [connections, status] = [admin.connections.bind(admin), admin.status.bind(admin)];
+  const silence = (): Promise<never> => Promise.reject(new MemDbError('timeout', 'No answer came.'));
+  const refusal = { code: 'nodes-missing', message: /keeps its databases, because node 2 has not listed/ };
+  admin.connections = (node, given) => (node === 2 ? silence() : connections(node, given));
+  await t.throwsAsync(new Applications(options).set('shop', { databases: 1 }), refusal);
+  // Only the other nodes hear it now.
+  admin.status = (node, given) => (node === 2 ? silence() : status(node, given));
+  await t.throwsAsync(new Applications(options).set('shop', { databases: 1 }), refusal);
+  t.like(await operatorOf(stage).show('shop'), { databases: 2 });
 });
 
 staged('a write that comes just before the closing keeps its database', { nodes: 3 }, async (t, stage) => {
