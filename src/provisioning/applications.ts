@@ -70,6 +70,9 @@ export type WithUrls = Described & {
 
 const LIMIT = kind.bytes(2 ** 16, 2 ** 46);
 const SEEDS_MAX = 5;
+/** A node closes the connections of an ended secret within about two seconds. */
+const CLOSING_WAIT_MS = 5000;
+const CLOSING_POLL_MS = 250;
 const ADD_ROOT =
   'run `memdb keygen --role apps` once, and append its output to the keys file of every node and manager';
 
@@ -87,7 +90,7 @@ export class Applications {
     const view = await this.registry.read();
     const shown = await this.#withUrls(name, view);
     if (shown.state !== 'rotating') return shown;
-    const { oldConnections, warnings } = await this.#usersOfOldSecret(name, view);
+    const { oldConnections, warnings } = await this.#usersOf(name, requireApplication(view, name).salts[0], view);
     return { ...shown, oldConnections, warnings: [...shown.warnings, ...warnings] };
   }
 
@@ -147,6 +150,7 @@ export class Applications {
     return this.#withUrls(name, view);
   }
 
+  /** Ends the earlier secret, and waits for its connections to close. A warning says if some have not. */
   async finishRotation(name: string): Promise<Described> {
     const before = await this.registry.read();
     const { salts } = requireApplication(before, name);
@@ -156,20 +160,33 @@ export class Applications {
         ExitCode.failed,
         `${name} has only one secret, and that stays valid; begin with a rotation`,
       );
-    const { oldConnections, warnings } = await this.#usersOfOldSecret(name, before);
+    const { oldConnections, warnings } = await this.#usersOf(name, salts[0], before);
     const view = await this.#edit(name, (held) => ({ salts: held.salts.filter((salt) => salt !== salts[0]) }));
-    return { ...describe(name, view), oldConnections, warnings: [...warningsOf(view), ...warnings] };
+    const { nowMs, pause } = this.#options;
+    for (const endMs = nowMs() + CLOSING_WAIT_MS; ; await pause(CLOSING_POLL_MS)) {
+      const { oldConnections: open, warnings: unheard } = await this.#usersOf(name, salts[0], view);
+      for (const one of open)
+        if (!oldConnections.some(({ node, address }) => node === one.node && address === one.address))
+          oldConnections.push(one);
+      if (open.length > 0 && nowMs() <= endMs) continue;
+      const unclosed = open.map(
+        ({ node }) => `node ${node} has not yet closed all connections of the earlier secret; see memdb connections`,
+      );
+      const all = new Set([...warningsOf(view), ...warnings, ...unheard, ...unclosed]);
+      return { ...describe(name, view), oldConnections, warnings: [...all] };
+    }
   }
 
-  async #usersOfOldSecret(
+  /** The connections that use the earlier secret, which has this salt. */
+  async #usersOf(
     name: string,
+    salt: string,
     view: RegistryView,
   ): Promise<{ oldConnections: OldConnection[]; warnings: string[] }> {
-    const { salts } = requireApplication(view, name);
     const { connections, missing } = await readConnections(view, this.#options);
     return {
       oldConnections: connections
-        .filter(({ clientKey }) => clientKey === keyIdOfApplication(name, salts[0]))
+        .filter(({ clientKey }) => clientKey === keyIdOfApplication(name, salt))
         .map(({ address, node, protocol, clientName, idleMs }) => ({ address, node, protocol, clientName, idleMs })),
       warnings: missing.map((node) => `node ${node} has not said which of its connections use the earlier secret`),
     };

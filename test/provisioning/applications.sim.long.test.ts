@@ -1,10 +1,12 @@
 import type { Client } from '@memdb/client';
-import { isBalanced, type WireTopology } from '@memdb/protocol';
+import { isBalanced, parseUrl, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
+import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { TEST_NODE_KEYS } from '../harness/support/test-keys.js';
 import { crowdingApplications, operatorOf } from './staged-applications.js';
 
@@ -133,6 +135,34 @@ staged('both secrets work until a rotation is finished', { nodes: 3 }, async (t,
   t.is((await finished).state, 'active');
   t.deepEqual((await finished).oldConnections?.map(({ address }) => address).sort(), before?.sort());
   await t.throwsAsync(old.get('k'));
+});
+
+staged('a rotation ends when the connections of the earlier secret have closed', { redis: true }, async (t, stage) => {
+  const operator = operatorOf(stage);
+  const access = await operator.create('shop', SMALL);
+  await clientOf(stage, access).set('k', 'v');
+  await new RedisConnection(stage.ports, 'n1', [['AUTH', redisPassword(parseUrl(access.clientUrl).secret)]]).settled;
+  await operator.rotate('shop');
+  const { admin } = stage.adminClient();
+  const { oldConnections, warnings } = await operator.finishRotation('shop');
+  t.deepEqual(
+    (await admin.connections(1)).filter(({ clientKey }) => clientKey === access.keyId),
+    [],
+  );
+  t.deepEqual([oldConnections?.length, warnings], [2, []]);
+});
+
+staged('the end of a rotation names a connection that comes late, and warns if it stays open', {}, async (t, stage) => {
+  const options = operatorOptions(stage.cluster, stage.ports, 10_000);
+  const [operator, { admin }] = [new Applications(options), options.client];
+  await clientOf(stage, await operator.create('shop', SMALL)).set('k', 'v');
+  await operator.rotate('shop');
+  const open = await admin.connections(1);
+  let listings = 0;
+  admin.connections = async () => (listings++ === 0 ? [] : open);
+  const { oldConnections = [], warnings } = await operator.finishRotation('shop');
+  t.is(oldConnections.length, 1);
+  t.regex(warnings.join(), /node 1 has not yet closed all connections/);
 });
 
 staged(

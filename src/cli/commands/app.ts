@@ -92,7 +92,7 @@ export function registerApp(program: Command, context: CliContext): void {
   add('rotate <name>', 'issue a second secret, and print its URLs', async (applications, name, { finish }) => {
     if (finish) {
       const finished = await applications.finishRotation(name);
-      const closed = oldConnectionsText(finished, 'these connections still used it, and are being closed');
+      const closed = oldConnectionsText(finished, 'these connections still used it');
       return print(finished, `the earlier secret of ${name} has ended\n${closed}`, context);
     }
     printUrls(await applications.rotate(name), context);
