@@ -9,10 +9,11 @@ import {
   type WireApplication,
   type WireTopology,
 } from '@memdb/protocol';
-import { withoutShrinking } from '@memdb/protocol/internal';
+import { openCountOf, withoutShrinking } from '@memdb/protocol/internal';
 import { withEvennessNoted } from '../cluster/epochs/even-applications.js';
 import type { DatabaseOwner } from '../model/database-names.js';
 import { DatabaseRange } from '../model/database-range.js';
+import { keyIdOfApplication, ownerOfApplicationKey } from '../model/key-owner.js';
 import { ApplicationRegistry, findApplication, type RegistryOptions } from '../provisioning/application-registry.js';
 import { beingRemoved } from '../provisioning/applications.js';
 import { findFreeRange, isFreeRange, requireFreeName } from '../provisioning/free-place.js';
@@ -38,14 +39,16 @@ export async function planApplications(
 ): Promise<WireApplication[]> {
   const { part } = options;
   if (part.application !== undefined) {
-    requireDatabases(
-      part.application,
-      atomicDatabases.map(({ target }) => target),
-    );
+    const targets = atomicDatabases.map(({ target }) => target);
+    requireWhole(part.application.saved.name, logs);
+    requireDatabases(part.application, targets);
+    await requireUnchanged(part.application, targets, options);
     return toOpen(part.application);
   }
   if (part.isMoved) return [];
   const saved = logs.topology?.applications?.all.map(withoutShrinking) ?? [];
+  // An application may have taken the database over since. With `--as`, the operator has chosen it, whoever has it now.
+  if (part.as !== undefined && ownerOfDatabase(saved, part.as) === undefined) return [];
   const entered = part.isWhole ? saved : [];
   const databases = [
     ...atomicDatabases.map(({ target }) => target),
@@ -64,6 +67,32 @@ export async function planApplications(
     return entered.filter((one) => !present.some((held) => isSame(one, held) && !isRestoring(held)));
   const message = `nothing is restored, because the application ${rival.name} has other databases than in the backup, or is being removed. Restore each application with --app, and other databases with --database and --as`;
   throw new CliError('cluster-not-empty', ExitCode.failed, message);
+}
+
+/** Reading a backup takes long. Throws `CliError` if the application has ended meanwhile, or has lost one of `targets`. */
+async function requireUnchanged(
+  { held }: ApplicationPart,
+  targets: readonly number[],
+  options: RegistryOptions,
+): Promise<void> {
+  if (held === undefined) return;
+  const { name, first } = held;
+  const ownerOf = ({ salts }: WireApplication): string => ownerOfApplicationKey(keyIdOfApplication(name, salts[0]));
+  const now = findApplication(await new ApplicationRegistry(options).read(), name);
+  const isSame = now?.removal === Removal.none && now.first === first && ownerOf(now) === ownerOf(held);
+  if (isSame && targets.every((target) => target < first + openCountOf(now))) return;
+  const change = isSame ? 'has given databases back' : 'has been removed or replaced';
+  const message = `nothing is restored, because ${name} ${change} meanwhile; see memdb app list, and restore again`;
+  throw new CliError('name-in-use', ExitCode.failed, message);
+}
+
+/** Throws `CliError` if the backup has only a part of the application's data. */
+function requireWhole(name: string, { topology }: BackupLogs): void {
+  const saved = topology?.applications?.all.find((one) => one.name === name);
+  if (saved === undefined || (saved.removal === Removal.none && !isRestoring(saved))) return;
+  const doing = saved.removal === Removal.none ? 'restored' : 'removed';
+  const message = `nothing is restored, because ${name} was being ${doing} during this backup, which may lack any of its data. Choose another restore point with --at`;
+  throw new CliError('nothing-to-restore', ExitCode.failed, message);
 }
 
 function toOpen({ saved, first, held }: ApplicationPart): WireApplication[] {
@@ -152,12 +181,14 @@ export async function restoreApplications(
 
 /** An application as the logs of a backup have it. */
 export function savedApplication(name: string, backup: LocalBackup): WireApplication {
-  const all = (new BackupLogs(backup, () => {}).topology?.applications?.all.map(withoutShrinking) ?? []).filter(
+  const logs = new BackupLogs(backup, () => {});
+  requireWhole(name, logs);
+  const all = (logs.topology?.applications?.all.map(withoutShrinking) ?? []).filter(
     (one) => one.removal === Removal.none && !isRestoring(one),
   );
   const saved = all.find((one) => one.name === name);
   if (saved === undefined) {
-    const message = `this restore point has no application ${JSON.stringify(name)}; it has ${all.map((one) => one.name).join(', ') || 'none'}. Choose another with --at`;
+    const message = `this restore point has no application ${JSON.stringify(name)}; it has ${all.map((one) => one.name).join(', ') || 'none'}. Choose another with --at. If ${name} has taken over an access key since, leave out --app, and restore each database with --database N --as N, where N counts from that key's atomic_from`;
     throw new CliError('nothing-to-restore', ExitCode.failed, message);
   }
   return saved;

@@ -35,12 +35,13 @@ export class RestorePart {
   readonly owners: DatabaseOwners;
   /** Its number in the cluster of the backup; undefined for all databases. */
   readonly database: number | undefined;
+  /** The database of the cluster that gets its keys, if one is chosen. */
+  readonly as: number | undefined;
   readonly prefix: string;
   readonly isWhole: boolean;
   /** Whether the keys go into another database. */
   readonly isMoved: boolean;
   readonly application: PartOptions['application'];
-  readonly #as: number | undefined;
   readonly #prefixBytes: Buffer;
   readonly #prefixText: string;
 
@@ -67,14 +68,14 @@ export class RestorePart {
     this.isMoved = as !== undefined && as !== database;
     if (application === undefined) {
       this.database = database;
-      this.#as = as;
+      this.as = as;
       this.owners = this.isMoved ? undefined : owners;
     } else {
       const { saved, first, held = saved } = application;
       const [source, target] = [new DatabaseRange(saved.first, saved.count), new DatabaseRange(first, held.count)];
       this.database =
         database === undefined ? undefined : requireDatabase(source, database, ' in this backup', saved.name);
-      this.#as =
+      this.as =
         database === undefined
           ? undefined
           : requireDatabase(target, as ?? database, ': choose another with --as', saved.name);
@@ -137,9 +138,9 @@ export class RestorePart {
 
   targetOf(database: number): number {
     const { application } = this;
-    return application !== undefined && this.#as === undefined && database !== 0
+    return application !== undefined && this.as === undefined && database !== 0
       ? database - application.saved.first + application.first
-      : (this.#as ?? database);
+      : (this.as ?? database);
   }
 
   /** An entry of the databases 0 to 15, in the database that gets it. */
@@ -147,7 +148,7 @@ export class RestorePart {
     if (!this.isMoved) return entry;
     const { database, name } = placeOf(entry);
     const address = addressIn(this.targetOf(database), name);
-    if (name.length > 0 ? placeOf(address).database === this.#as : this.#as !== 0) return { ...entry, ...address };
+    if (name.length > 0 ? placeOf(address).database === this.as : this.as !== 0) return { ...entry, ...address };
     const message = `nothing is restored, because database 0 cannot have a key named ${showValue(name)}; give --as another database`;
     throw new CliError('limit-exceeded', ExitCode.failed, message);
   }

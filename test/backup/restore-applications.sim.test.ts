@@ -3,7 +3,7 @@ import type { RestoreResult } from '../../src/backup/restore-backup.js';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
-import type { BackupStage } from './backup-stage.js';
+import { type BackupStage, stopAt } from './backup-stage.js';
 
 const operatorOf = ({ cluster, ports }: BackupStage): Applications =>
   new Applications(operatorOptions(cluster, ports, 10_000));
@@ -108,4 +108,42 @@ staged('an application with fewer databases is restored if the others were empty
   await blog.atomic().set('job', 'other');
   await stage.beginRestore({ app: 'shop', client });
   t.deepEqual([await shop.atomic().get('job'), await blog.atomic().get('job')], ['open', 'other']);
+});
+
+for (const change of ['removed', 'created anew', 'shrunk'] as const)
+  staged(`nothing is restored into an application that is ${change} during the download`, {}, async (t, stage) => {
+    const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+    const settings = { memory: '1MiB', databases: 1 };
+    const shop = clientOf(stage, await operator.create('shop', { ...settings, databases: 2 }));
+    await shop.atomic().set('job', 'open');
+    await stage.beginBackup();
+    const { gate, reached, resume } = stopAt((request, name) => request === 'read' && !name.endsWith('.json'));
+    const partOfApp = { database: 0, as: change === 'shrunk' ? 1 : 0 };
+    const target = stage.target(gate);
+    const restoring = stage.beginRestore({ app: 'shop', client, existing: 'overwrite', partOfApp, target });
+    await reached;
+    if (change === 'shrunk') await operator.set('shop', { databases: 1 });
+    else {
+      await operator.remove('shop');
+      await operator.registry.until(({ newest }) => newest.all.length === 0, 120_000);
+    }
+    const heir = clientOf(stage, await operator.create(change === 'created anew' ? 'shop' : 'blog', settings));
+    await heir.atomic().set('job', 'of the heir');
+    resume();
+    await t.throwsAsync(restoring, { message: /nothing is restored, because shop .* meanwhile/ });
+    t.is(await heir.atomic().get('job'), 'of the heir');
+  });
+
+staged('an application is not restored from a backup that was taken during its removal', {}, async (t, stage) => {
+  const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+  await backUpAndRemove(stage);
+  await stage.beginBackup();
+  await operator.registry.until(({ newest }) => newest.all.length === 0, 120_000);
+  const shop = clientOf(stage, await operator.create('shop', { memory: '1MiB', databases: 2 }));
+  for (const partOfApp of [{ database: 1 }, { prefix: 'order:' }, {}])
+    await t.throwsAsync(stage.beginRestore({ app: 'shop', client, partOfApp }), {
+      code: 'nothing-to-restore',
+      message: /shop was being removed .* with --at/,
+    });
+  t.deepEqual([await shop.atomic(1).get('job'), await shop.get('order:199')], [undefined, undefined]);
 });
