@@ -117,7 +117,7 @@ export class Applications {
     this.#requireRoot(view, true);
     const key = takeOver === undefined ? undefined : keyToTakeOver(takeOver, view);
     const created = await this.#withUrls(name, await addApplication(wanted, this.#options, key));
-    if (key !== undefined) created.warnings.push(...takeOverWarnings(key));
+    if (key !== undefined) created.warnings.push(...takeOverWarnings(key, view.topology.settings));
     return created;
   }
 

@@ -1,5 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type DatabaseReport, type KeyWithRange, MemDbError, summarizeDatabases } from '@memdb/protocol';
+import {
+  type DatabaseReport,
+  type KeyWithRange,
+  MemDbError,
+  parseDatabaseSetting,
+  summarizeDatabases,
+  type WireSetting,
+} from '@memdb/protocol';
 import { showBytes } from '../model/byte-text.js';
 import { DatabaseRange } from '../model/database-range.js';
 import { NEAR_LIMIT_WARNING_FRACTION } from '../model/limit-states.js';
@@ -45,9 +52,26 @@ export async function requireTakeOver(
   throw new CliError('does-not-fit', ExitCode.failed, message);
 }
 
-export function takeOverWarnings({ id, isLimited }: KeyWithRange): string[] {
+export function takeOverWarnings(
+  { id, first, count, isLimited }: KeyWithRange,
+  settings: readonly WireSetting[],
+): string[] {
+  const range = new DatabaseRange(first, count);
   return [
     `the access key ${id} still reaches the same data. Once its programs use the new URLs, remove it from every keys file`,
     ...(isLimited ? [`the new URLs may read, write and flush all of that data, which ${id} may not`] : []),
+    ...settings.flatMap(({ name, value }) => {
+      const setting = parseDatabaseSetting(name);
+      if (setting === undefined || !range.has(setting.database)) return [];
+      return `database ${setting.database - first} of the Redis store ${effectOf(setting.field, value)}. To remove that setting, run: memdb setting ${name} --unset`;
+    }),
   ];
+}
+
+/** What the setting of a database does once an application has that. */
+function effectOf(field: 'eviction' | 'max_memory', value: string): string {
+  if (field === 'max_memory') return `keeps its own limit of ${value}, beside that of the application`;
+  return value === 'noeviction'
+    ? 'now follows the eviction of the application, although it is set to noeviction'
+    : `still evicts by ${value}, whatever the eviction of the application is`;
 }

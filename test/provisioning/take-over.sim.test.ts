@@ -1,7 +1,9 @@
+import { RestorePart } from '../../src/backup/restore-part.js';
+import { applySettings } from '../../src/backup/restore-settings.js';
 import { KeyRing } from '../../src/config/key-ring.js';
 import { Rights } from '../../src/model/rights.js';
 import { staged } from '../client/support/staged.js';
-import { applicationClient } from '../harness/simulator/actors/client/application-access.js';
+import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 import { operatorOf } from './staged-applications.js';
@@ -46,3 +48,42 @@ staged(
     await t.throwsAsync(operator.set('shop', { databases: 4 }), { message: /keys file has them too/ });
   },
 );
+
+staged(
+  'a backup from before a take-over is restored by the numbers of its databases',
+  { keysOf: () => ring },
+  async (t, stage) => {
+    const [client, old] = [stage.adminClient(), libraryClient(stage.cluster, stage.ports, { key })];
+    await old.atomic(3).set('k', 'before');
+    await stage.beginBackup();
+    await operatorOf(stage).create('shop', { memory: '1MiB', takeOver: 'shop' });
+    await old.atomic(3).set('k', 'after');
+    const restore = (options: object) => stage.beginRestore({ client, existing: 'overwrite', ...options });
+    const partOfApp = { database: 3, as: 3 };
+    await t.throwsAsync(restore({ part: new RestorePart({ database: 51 }) }), { message: /with --database and --as/ });
+    await restore({ part: new RestorePart({ database: 51, as: 51 }) });
+    t.is(await old.atomic(3).get('k'), 'before');
+    await t.throwsAsync(restore({ app: 'shop', partOfApp }), { message: /taken over .* --database N --as N/ });
+
+    await stage.beginBackup();
+    await old.atomic(3).set('k', 'after');
+    await restore({ app: 'shop', partOfApp });
+    t.is(await old.atomic(3).get('k'), 'before');
+  },
+);
+
+staged('a take-over warns of the settings of its databases', { keysOf: () => ring }, async (t, stage) => {
+  const settings = [
+    { name: 'database.47.max_memory', value: '1MiB' },
+    { name: 'database.48.eviction', value: 'allkeys-lru' },
+    { name: 'database.49.eviction', value: 'noeviction' },
+    { name: 'database.51.max_memory', value: '1MiB' },
+  ];
+  await applySettings(settings, operatorOptions(stage.cluster, stage.ports, 10_000));
+  const { warnings } = await operatorOf(stage).create('shop', { memory: '8MiB', takeOver: 'shop' });
+  const found = warnings.filter((one) => one.includes('--unset'));
+  t.is(found.length, 3);
+  t.regex(found[0], /^database 0 .* evicts by allkeys-lru.*memdb setting database.48.eviction --unset$/);
+  t.regex(found[1], /^database 1 .* follows the eviction of the application.*database.49.eviction --unset$/);
+  t.regex(found[2], /^database 3 .* limit of 1MiB.*memdb setting database.51.max_memory --unset$/);
+});
