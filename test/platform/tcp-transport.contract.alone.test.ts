@@ -4,6 +4,7 @@ import { CONTRACT_CERTIFICATE, CONTRACT_WORLDS, type ContractWorld } from './sup
 import { connectPair, listen, pattern, RecordingEnd } from './support/transport-ends.js';
 
 const MIB = 1024 * 1024;
+const SHORT_LINGER_MS = 100;
 
 if (CONTRACT_CERTIFICATE === undefined) {
   test('real, TLS', (t) => {
@@ -13,13 +14,18 @@ if (CONTRACT_CERTIFICATE === undefined) {
 }
 
 for (const [name, make] of CONTRACT_WORLDS) {
-  const promise = (title: string, body: (world: ContractWorld, t: import('ava').ExecutionContext) => Promise<void>) => {
+  const promise = (
+    title: string,
+    body: (world: ContractWorld, t: import('ava').ExecutionContext) => Promise<void>,
+    lingerMs?: number,
+  ) => {
     test.serial(`${name}: ${title}`, async (t) => {
-      const world = make();
+      const world = make(lingerMs);
       t.teardown(() => world.dispose());
       await body(world, t);
     });
   };
+  const promiseOfLinger: typeof promise = (title, body) => promise(title, body, SHORT_LINGER_MS);
 
   promise('bytes arrive whole and in order, however they were written', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
@@ -179,17 +185,20 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('a connection with unsent bytes closes when its peer has ended and does not read', async (world, t) => {
-    const { client, server, listener } = await connectPair(world);
-    server.send(pattern(32 * MIB));
-    client.connection?.pause();
-    client.send(pattern(1));
-    await world.until(() => server.receivedBytes === 1);
-    client.connection?.end();
-    await world.until(() => client.closes === 1 && server.closes === 1);
-    t.is(server.drains, 0);
-    listener.close();
-  });
+  promiseOfLinger(
+    'a connection with unsent bytes closes when its peer has ended and does not read',
+    async (world, t) => {
+      const { client, server, listener } = await connectPair(world);
+      server.send(pattern(32 * MIB));
+      client.connection?.pause();
+      client.send(pattern(1));
+      await world.until(() => server.receivedBytes === 1);
+      client.connection?.end();
+      await world.until(() => client.closes === 1 && server.closes === 1);
+      t.is(server.drains, 0);
+      listener.close();
+    },
+  );
 
   promise('bytes written before end reach a peer that is still sending', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
@@ -204,7 +213,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('an ended connection closes although its peer never reads', async (world, t) => {
+  promiseOfLinger('an ended connection closes although its peer never reads', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     client.connection?.pause();
     server.send(pattern(32 * MIB));

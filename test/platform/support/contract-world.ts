@@ -34,11 +34,11 @@ export interface ContractWorld {
 /** Undefined where there is no openssl to make one: then nothing is tested over TLS. */
 export const CONTRACT_CERTIFICATE: Awaited<ReturnType<typeof makeTlsPair>> = await makeTlsPair('contract');
 
-/** Each implementation under the name that its tests carry. */
-export const CONTRACT_WORLDS: readonly (readonly [name: string, make: () => ContractWorld])[] = [
-  ['real', (): ContractWorld => makeReal(tcp('shared'))],
-  ['real, plain reads', (): ContractWorld => makeReal(tcp('chunks'))],
-  ...(CONTRACT_CERTIFICATE === undefined ? [] : [['real, TLS', (): ContractWorld => makeReal(tls)] as const]),
+/** Each implementation under the name that its tests carry. A test that waits for the linger to end passes a short one. */
+export const CONTRACT_WORLDS: readonly (readonly [name: string, make: (lingerMs?: number) => ContractWorld])[] = [
+  ['real', real(tcp('shared'))],
+  ['real, plain reads', real(tcp('chunks'))],
+  ...(CONTRACT_CERTIFICATE === undefined ? [] : [['real, TLS', real(tls)] as const]),
   ['simulated, seed 1', (): ContractWorld => makeSimulated(1)],
   ['simulated, seed 2', (): ContractWorld => makeSimulated(2)],
   ['simulated, seed 3', (): ContractWorld => makeSimulated(3)],
@@ -50,12 +50,21 @@ export const DISTINCT_WORLDS: typeof CONTRACT_WORLDS = CONTRACT_WORLDS.filter(([
 /** More virtual time than anything in these tests takes. */
 const SIMULATED_TIMEOUT_MS = 600_000;
 
-const tcp = (receive: 'shared' | 'chunks') => (): Transport => new TcpTransport({ receive, lingerMs: 100 });
+/** Longer than any test may take, so that a busy machine cannot end a connection that is still sending. */
+const LONG_LINGER_MS = 3_600_000;
 
-function tls(): Transport {
+function real(makeTransport: (lingerMs: number) => Transport): (lingerMs?: number) => ContractWorld {
+  return (lingerMs = LONG_LINGER_MS) => makeReal(() => makeTransport(lingerMs));
+}
+
+function tcp(receive: 'shared' | 'chunks'): (lingerMs: number) => Transport {
+  return (lingerMs) => new TcpTransport({ receive, lingerMs });
+}
+
+function tls(lingerMs: number): Transport {
   if (CONTRACT_CERTIFICATE === undefined) throw new Error('there is no certificate');
   const credentials = new TlsCredentials({ ...CONTRACT_CERTIFICATE, ca: CONTRACT_CERTIFICATE.cert });
-  return new TlsTransport({ credentials, plainAnswer: new Uint8Array(1), lingerMs: 100 });
+  return new TlsTransport({ credentials, plainAnswer: new Uint8Array(1), lingerMs });
 }
 
 function makeReal(makeTransport: () => Transport): ContractWorld {
