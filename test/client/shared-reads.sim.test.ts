@@ -141,3 +141,21 @@ test('a read whose replica dies is repeated at the first one, ahead of a later w
     await Promise.all(['a', 'b', 'c'].map((key) => db.set(key, 'later')));
     t.deepEqual(await Promise.all(reads), [undefined, undefined, undefined]);
   }));
+
+test('no read is shared to a connection that is full', (t) =>
+  withClient(
+    { hasOneOrder: true },
+    async (db, cluster) => {
+      const [, ...others] = [...(cluster.topology?.owners ?? [])].slice(0, 3);
+      for (const slow of others) cluster.world.network.link('client', cluster.nameOf(slow) as string).detour(200);
+      const reads: Promise<number>[] = [];
+      for (const key of KEYS) {
+        const startMs = cluster.world.nowMs;
+        reads.push(db.get(key).then(() => cluster.world.nowMs - startMs));
+        await pass(cluster, 5);
+      }
+      const slowReads = (await Promise.all(reads)).filter((ms) => ms > 100);
+      t.is(slowReads.length, others.length);
+    },
+    { maxInFlight: 1 },
+  ));

@@ -58,6 +58,7 @@ export class SharedReads {
     const earlier = this.#latest[bucket];
     const link = (earlier?.link as Link | undefined) ?? routes.pickReader(read.hash, this.#nextRun());
     if (link === undefined || link.isSilent || link.pending.abandoned >= ABANDONED_READS_MAX) return undefined;
+    if (!link.hasCapacity || link.queue.length > 0) return undefined;
     read.route = 'shared';
     read.earlierShared = earlier;
     if (earlier !== undefined) earlier.laterShared = read;

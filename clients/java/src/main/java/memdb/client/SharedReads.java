@@ -48,6 +48,7 @@ final class SharedReads {
     SingleOperation<?> earliest = earliestOf(hash);
     Link link = earliest == null ? routes.pickReader(hash, reads++ / RUN_READS) : earliest.link;
     if (link == null || link.isSilent || link.owesManyAbandoned()) return null;
+    if (!link.hasRoom() || link.queue.size() > 0) return null;
     byBucket.computeIfAbsent(bucket, absent -> new LinkedHashSet<>()).add(read);
     return link;
   }

@@ -6,24 +6,23 @@ import java.util.HashSet;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 /** Which replica gets a read, where all partitions prefer node 1. */
 class SharedReadsTest extends WithFakeNodes {
   private static final int READS = 3 * 64;
 
-  @BeforeEach
-  void connectToOneOrder() {
+  private void connectToOneOrder(int maxInFlight) {
     cluster = new FakeCluster(1, 3);
     cluster.partitions = 4;
     cluster.hasOneOrder = true;
-    Checks.result(open(MemDb.builder(FakeCluster.url(cluster.nodes))));
+    Checks.result(open(MemDb.builder(FakeCluster.url(cluster.nodes)).maxInFlight(maxInFlight)));
     untilStatistics("all nodes are connected", statistics -> statistics.connections() == 3);
   }
 
   @Test
   void allReplicasShareTheQuorumReadsUntilTheClientWritesAtOne() {
+    connectToOneOrder(16);
     assertEquals(Set.of(1, 2, 3), readers());
     assertEquals(Set.of(1), readers(Consistency.ONE));
     CompletableFuture<Void> write = async.set("other", "1", Consistency.ONE);
@@ -34,6 +33,7 @@ class SharedReadsTest extends WithFakeNodes {
 
   @Test
   void aSharedReadIsSentAgainAheadOfALaterWrite() {
+    connectToOneOrder(16);
     CompletableFuture<Optional<String>> read = async.get("k");
     FakeNode.Asked shared = next();
     while (shared.node().number == 1) {
@@ -49,6 +49,23 @@ class SharedReadsTest extends WithFakeNodes {
     shared.value("new");
     again.value("old");
     assertEquals(Optional.of("old"), Checks.result(read));
+  }
+
+  @Test
+  void noReadIsSharedToAConnectionThatIsFull() {
+    connectToOneOrder(1);
+    Set<Integer> full = new HashSet<>();
+    for (int at = 0; at < READS; at++) {
+      CompletableFuture<Optional<String>> read = async.get("k" + full.size());
+      FakeNode.Asked asked = next();
+      if (asked.node().number == 1) {
+        asked.value("v");
+        Checks.result(read);
+      } else {
+        full.add(asked.node().number);
+      }
+    }
+    assertEquals(Set.of(2, 3), full);
   }
 
   private Set<Integer> readers(Option... options) {
