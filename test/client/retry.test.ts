@@ -70,6 +70,44 @@ test('an operation that is always refused fails at its deadline with the last re
   t.true(tookMs > 500 && tookMs <= 1010, `${tookMs} ms`);
 });
 
+for (const [timeoutMs, answerMs] of [
+  [400, 40],
+  [2000, 90],
+]) {
+  test(`a write whose refusals take ${answerMs} ms ends with one of them within ${timeoutMs} ms`, async (t) => {
+    const fake = new FakeWorld();
+    const db = await fake.connect({ timeoutMs });
+    for (const server of fake.cluster.servers)
+      server.script = (request) => {
+        if (request.opcode === Opcode.ping) return undefined;
+        fake.world.at(fake.world.nowMs + answerMs, () => request.session.sendError(request, 'memory-full'));
+        return 'handled';
+      };
+    for (let round = 0; round < 10; round++)
+      for (const write of [() => db.set('a', '1'), () => db.cas('a', undefined, '1')]) {
+        const { code, outcome } = await fake.failure(write());
+        t.deepEqual([code, outcome], ['memory-full', 'not-applied']);
+      }
+  });
+}
+
+test('a refused write that gets room on its connection just before its deadline is not sent again', async (t) => {
+  const fake = new FakeWorld(1);
+  const db = await fake.connect({ maxInFlight: 1 });
+  const server = fake.server(1);
+  const lateMs = fake.world.nowMs + 1900;
+  server.script = (request) => {
+    if (request.opcode === Opcode.ping) return undefined;
+    if (request.key === 'a') request.session.sendError(request, 'memory-full');
+    else fake.world.at(lateMs, () => server.serve(request));
+    return 'handled';
+  };
+  const [refused, slow] = [db.set('a', '1'), db.set('b', '1')];
+  t.is((await fake.failure(refused)).code, 'memory-full');
+  await fake.settle(slow);
+  t.is(server.requests.filter(({ key }) => key === 'a').length, 1);
+});
+
 test('an error that every node would repeat is not retried', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
@@ -109,6 +147,50 @@ test('a read fails over from a node that has gone silent, well within its timeou
   fake.world.resume(`n${first.number}`);
   await fake.pass(2000);
   t.is(await coordinatorOf(fake, db, 'a'), first, 'it is asked first again once it speaks');
+});
+
+/** The node answers the first request of a turn, and freezes before the others. */
+function freezeAfterOneAnswer(fake: FakeWorld, server: FakeServer): void {
+  server.script = (request) => {
+    server.script = () => 'handled';
+    server.serve(request);
+    fake.world.at(fake.world.nowMs + 20, () => fake.world.pause(`n${server.number}`));
+    return 'handled';
+  };
+}
+
+test('a read leaves a node that has answered another call and then frozen', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  await fake.settle(db.set('a', '1'));
+  freezeAfterOneAnswer(fake, await coordinatorOf(fake, db, 'a'));
+  const startMs = fake.world.nowMs;
+  const reads = Promise.all([db.get('a'), db.get('a'), db.quorumGet('a').then(({ value }) => value)]);
+  t.deepEqual(await fake.settle(reads), ['1', '1', '1']);
+  t.true(fake.world.nowMs - startMs < 1600);
+});
+
+test('a read does not leave such a node ahead of an earlier write to its key', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  freezeAfterOneAnswer(fake, await coordinatorOf(fake, db, 'a'));
+  await fake.settle(Promise.allSettled([db.get('a'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
+  t.is(db.stats.retries, 0);
+});
+
+test('a read that has left a slow node for a frozen one leaves that too', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  await fake.settle(db.set('a', '1'));
+  let attempts = 0;
+  for (const server of fake.cluster.servers)
+    server.script = (request) => {
+      if (request.key !== 'a' || ++attempts > 2) return undefined;
+      if (attempts === 1) fake.world.at(fake.world.nowMs + 600, () => server.serve(request));
+      else fake.world.at(fake.world.nowMs, () => fake.world.pause(`n${server.number}`));
+      return 'handled';
+    };
+  t.is(await fake.settle(db.get('a')), '1');
 });
 
 for (const [readMs, timeoutMs] of [

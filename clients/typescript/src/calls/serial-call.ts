@@ -38,7 +38,7 @@ export interface SerialCallOptions<Result> {
 interface Attempt {
   /** The pooled operation that carries this attempt; undefined once the attempt has ended and it may be reused. */
   operation: Operation | undefined;
-  /** How often this attempt had been refused and resent when the call last considered sending a hedged request. */
+  /** How often this attempt had been refused and resent when the call last considered a hedge; -1 if it was yet to be resent. */
   refusals: number;
 }
 
@@ -186,7 +186,7 @@ export class SerialCall<Result> {
     for (const attempt of this.#openAttempts) {
       const { operation, refusals } = attempt;
       if (operation?.state !== State.sent || operation.attempts !== refusals) isDue = false;
-      attempt.refusals = operation?.attempts ?? 0;
+      attempt.refusals = operation?.state === State.backingOff ? -1 : (operation?.attempts ?? 0);
     }
     if (!isDue) {
       this.#scheduleHedge();

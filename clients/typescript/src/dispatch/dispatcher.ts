@@ -29,7 +29,7 @@ import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Lane, type Operation, State } from '../request/operation.js';
 import type { PreparedRequest, Target } from '../request/prepared-request.js';
 import { readReply } from '../request/reply-reader.js';
-import { retryDelayMs } from '../request/retry.js';
+import { isTooLateToRetry, retryDelayMs } from '../request/retry.js';
 import { Batches } from './batches.js';
 import { Operations, type OperationsContext } from './operations.js';
 import type { Routes } from './routes.js';
@@ -296,7 +296,7 @@ export class Dispatcher implements OperationHandler {
     this.operations.detachFromLink(operation);
     operation.lastError = error;
     operation.attempts++;
-    if (nowMs + delayMs >= operation.deadlineAt) {
+    if (isTooLateToRetry(operation, nowMs + delayMs)) {
       this.operations.fail(operation, retriesTimedOutError(error, operation.attempts, operation.timeoutMs));
       return;
     }
@@ -334,18 +334,32 @@ export class Dispatcher implements OperationHandler {
     const isQueued = state === State.queued;
     // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.
     const reliesOnOthers = isQueued || (state === State.sent && operation.prepared?.isLongPoll === true);
-    if (reliesOnOthers ? !link.main.isSilent : state !== State.sent || link.chunks !== operation.chunksAtSend) return;
+    const isStuck = !reliesOnOthers && link.chunks === operation.chunksAtCheck && this.#isLastChance(operation);
+    operation.chunksAtCheck = link.chunks;
+    const isSilent = reliesOnOthers
+      ? link.main.isSilent
+      : state === State.sent && link.chunks === operation.chunksAtSend;
+    if (!isSilent && !isStuck) return;
     link.isSilent = true;
     link.main.isSilent = true;
     if (operation.hasEffect || operation.form === Form.own) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
-    if (!reliesOnOthers && operation.leftLink?.isSilent === false) return;
+    if (!reliesOnOthers && !isStuck && operation.leftLink?.isSilent === false) return;
     const other = this.routes?.pickAnyLink();
     if (other === undefined || other.isSilent) return;
     if (isQueued) this.operations.leaveQueue(operation);
     else link.abandon(operation);
     if (!reliesOnOthers) operation.leftLink ??= link;
     this.#retry(operation, silentNodeError(link.address), 0);
+  }
+
+  /**
+   * Whether a read must now leave a node that has said nothing since its previous check, although the node spoke before that, or
+   * the read may just be slow. It does not pass a write to its key.
+   */
+  #isLastChance(operation: Operation): boolean {
+    if (operation.hasEffect || operation.form === Form.own || operation.prepared?.target.kind === 'node') return false;
+    return this.operations.pool.isLastCheck(operation) && !this.operations.hasWriteToKeyOf(operation);
   }
 
   #failWithTimeout(operation: Operation): void {

@@ -53,8 +53,12 @@ export class OperationPool {
 
   /** Sets an operation's timer to its deadline, or to the earlier time to check that its node responds. Hot path. */
   scheduleNextCheck(operation: Operation): void {
-    const silenceMs = Math.min(UNRESPONSIVE_AFTER_MS, operation.timeoutMs / UNRESPONSIVE_TIMEOUT_DIVISOR);
-    this.setDueTime(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMs));
+    this.setDueTime(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMsOf(operation)));
+  }
+
+  /** Whether the next check would leave too little time for another node to answer. */
+  isLastCheck(operation: Operation): boolean {
+    return operation.deadlineAt - this.#turn.nowMs() < 1.5 * silenceMsOf(operation);
   }
 
   setDueTime(operation: Operation, atMs: number): void {
@@ -100,4 +104,8 @@ export class OperationPool {
     free.set(this.#free);
     this.#free = free;
   }
+}
+
+function silenceMsOf({ timeoutMs }: Operation): number {
+  return Math.min(UNRESPONSIVE_AFTER_MS, timeoutMs / UNRESPONSIVE_TIMEOUT_DIVISOR);
 }

@@ -5,9 +5,10 @@ import { Turn } from '../connection/turn.js';
 import type { Settings } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import type { Batch, BatchPart } from '../request/batch.js';
-import { backlogError, queueFullError, timeoutError } from '../request/failures.js';
+import { backlogError, queueFullError, retriesTimedOutError, timeoutError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
+import { isTooLateToRetry } from '../request/retry.js';
 import { withCall } from '../request/tracing.js';
 import { OpenReads } from './open-reads.js';
 import { OperationPool } from './operation-pool.js';
@@ -111,6 +112,7 @@ export class Operations {
     const { lane } = operation;
     const link = lane === undefined ? main : this.lanes.pick(main, lane, operation.hasEffect);
     operation.link = link;
+    if (this.#endLateRetry(operation)) return;
     if (link.hasCapacity && link.queue.length === 0) {
       operation.state = State.sent;
       link.request(operation, this.turn.nowMs());
@@ -123,6 +125,7 @@ export class Operations {
       const operation = link.queue.shift();
       if (operation === undefined) return;
       this.#queued--;
+      if (this.#endLateRetry(operation)) continue;
       const nowMs = this.turn.nowMs();
       if (link.window.isOverloaded && isTooLateToWrite(operation, nowMs)) {
         this.fail(operation, timeoutError(operation, false));
@@ -167,6 +170,7 @@ export class Operations {
   detachFromLink(operation: Operation): void {
     if (operation.link === undefined) return;
     operation.link = undefined;
+    operation.chunksAtCheck = -1;
     const { part, route } = operation;
     operation.route = undefined;
     if (route === 'shared') this.sharedReads.leaveShared(operation);
@@ -179,6 +183,13 @@ export class Operations {
       for (const index of part.indexes) this.sharedReads.leaveUsual(part.batch.hashes[index] as number);
       if (!part.isAlone) this.openReads.remove(operation, part);
     }
+  }
+
+  /** Whether a plain write is unfinished to a key of this read, which has a connection. */
+  hasWriteToKeyOf({ part, route, hash }: Operation): boolean {
+    const isWritten = (ofKey: number): boolean => this.order.linkInUse(ofKey) !== undefined;
+    if (part === undefined) return route !== undefined && isWritten(hash);
+    return part.indexes.some((index) => isWritten(part.batch.hashes[index] as number));
   }
 
   /** Sends a request on one key, other than a plain write, on that key's usual connection. */
@@ -258,6 +269,15 @@ export class Operations {
   whenIdle(callback: () => void): void {
     if (this.live === 0) callback();
     else this.#whenIdle = callback;
+  }
+
+  /** Fails a refused write with its refusal if a queue or a late timer has held it for too long. Returns whether it did. Hot path. */
+  #endLateRetry(operation: Operation): boolean {
+    const { attempts, lastError } = operation;
+    if (attempts === 0 || lastError === undefined || !operation.hasEffect) return false;
+    if (!isTooLateToRetry(operation, this.turn.nowMs())) return false;
+    this.fail(operation, retriesTimedOutError(lastError, attempts, operation.timeoutMs));
+    return true;
   }
 
   /**

@@ -99,6 +99,8 @@ export class Operation {
    * The connection's count of socket reads when the request was sent. If it has not grown, the node is unresponsive.
    */
   chunksAtSend = 0;
+  /** That count when the operation last checked its node; -1 before its first check on this connection. */
+  chunksAtCheck = -1;
   /** The number of failed attempts so far. It is also the index in the preference list of the replica to try next. */
   attempts = 0;
   /** The connection that it has first left because of its silence. */

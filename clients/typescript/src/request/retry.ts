@@ -10,6 +10,14 @@ export const RETRY_MAX_MS = 200;
  * deadline.
  */
 const UNAVAILABLE_ROUNDS = 2;
+/** A refused write is not sent again in this last part of its time, or in the last eighth if that is less. */
+const LAST_ANSWER_MS = 200;
+const LAST_ANSWER_SHARE = 0.125;
+
+/** Whether it is too late for a retry at `atMs`. A write that is unanswered at its deadline would turn a clear refusal into `unknown`. */
+export function isTooLateToRetry({ hasEffect, deadlineAt, timeoutMs }: Operation, atMs: number): boolean {
+  return atMs >= deadlineAt - (hasEffect ? Math.min(LAST_ANSWER_MS, timeoutMs * LAST_ANSWER_SHARE) : 0);
+}
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
 export function mayRetry(operation: Operation, error: MemDbError): boolean {

@@ -108,6 +108,11 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   }
 
   @Override
+  boolean hasWriteToItsKeys() {
+    return items.stream().anyMatch(item -> operations.order.hasWriteUnderWay(item.hash));
+  }
+
+  @Override
   void leaveOrder() {
     if (isWrite()) items.forEach(item -> operations.order.unbind(item.hash));
     else items.forEach(item -> operations.sharedReads.leaveUsual(item.hash));

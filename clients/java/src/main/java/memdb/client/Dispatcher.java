@@ -101,11 +101,14 @@ final class Dispatcher {
     boolean isQueued = operation.state == Operation.State.QUEUED;
     // These expect no prompt reply of their own, so pings and other requests show whether the node is silent.
     boolean goesByOthers = isQueued || operation.kind == Request.Kind.HELD;
-    if (goesByOthers ? !link.isSilent : link.chunks != operation.heardAt) return;
+    boolean isStuck = !goesByOthers && link.chunks == operation.heardAtCheck && isLastChance(operation);
+    operation.heardAtCheck = link.chunks;
+    boolean isSilent = goesByOthers ? link.isSilent : link.chunks == operation.heardAt;
+    if (!isSilent && !isStuck) return;
     link.isSilent = true;
     if (!Retry.mayMove(operation.kind)) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
-    if (!goesByOthers && operation.leftLink != null && !operation.leftLink.isSilent) return;
+    if (!goesByOthers && !isStuck && operation.leftLink != null && !operation.leftLink.isSilent) return;
     Link other = routes.any();
     if (other == null || other.isSilent) return;
     if (isQueued) operations.leaveQueue(operation);
@@ -114,11 +117,19 @@ final class Dispatcher {
     retry(operation, Failures.silent(link.address), 0);
   }
 
+  /**
+   * Whether a read must now leave a node that has said nothing since its previous check, although the node spoke before
+   * that, or the read may just be slow. It does not pass a write to its key.
+   */
+  private static boolean isLastChance(Operation<?> operation) {
+    return Retry.mayMove(operation.kind) && operation.isAtLastCheck() && !operation.hasWriteToItsKeys();
+  }
+
   private void retry(Operation<?> operation, MemDbException error, double delayMs) {
     operations.unbind(operation);
     operation.lastError = error;
     operation.attempts++;
-    if (engine.loop.nowMs() + delayMs >= operation.deadlineMs) {
+    if (Retry.isTooLate(operation, engine.loop.nowMs() + delayMs)) {
       operations.fail(operation, Failures.gaveUp(error, operation.attempts, operation.timeoutMs));
       return;
     }

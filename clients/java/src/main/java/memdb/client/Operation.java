@@ -31,6 +31,8 @@ abstract class Operation<T> {
   int correlation;
   /** The link's {@code chunks} at sending. The same number later means that the node is silent, not just slow. */
   long heardAt;
+  /** That number when the operation last checked its node; -1 before its first check on this connection. */
+  long heardAtCheck = -1;
   /** Failed attempts so far; also which replica of the preference list comes next. */
   int attempts;
   /** The connection that it has first left because of its silence. */
@@ -61,6 +63,9 @@ abstract class Operation<T> {
   /** It leaves its connection, so that later writes to its keys need not heed it there. */
   abstract void leaveOrder();
 
+  /** Whether a plain write to one of its keys is unfinished. */
+  abstract boolean hasWriteToItsKeys();
+
   /** Whether the operation handles this refusal itself, instead of the dispatcher. */
   boolean overcomes(MemDbException refusal) {
     return false;
@@ -75,6 +80,15 @@ abstract class Operation<T> {
 
   /** Sets the timer to the deadline, or to when the node would count as silent. */
   final void follow() {
-    timer.at(Math.min(deadlineMs, engine.loop.nowMs() + Math.min(SILENCE_MS, timeoutMs / SILENCE_PARTS)));
+    timer.at(Math.min(deadlineMs, engine.loop.nowMs() + silenceMs()));
+  }
+
+  /** Whether the next check would leave too little time for another node to answer. */
+  final boolean isAtLastCheck() {
+    return deadlineMs - engine.loop.nowMs() < 1.5 * silenceMs();
+  }
+
+  private double silenceMs() {
+    return Math.min(SILENCE_MS, timeoutMs / SILENCE_PARTS);
   }
 }

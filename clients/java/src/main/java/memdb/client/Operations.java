@@ -29,6 +29,7 @@ final class Operations {
 
   void sendOrQueue(Operation<?> operation, Link link) {
     operation.link = link;
+    if (endLateRetry(operation)) return;
     if (operation.isUrgent ? link.isReady() : link.hasRoom() && link.queue.size() == 0) link.send(operation);
     else awaitRoom(operation, link);
   }
@@ -38,6 +39,7 @@ final class Operations {
     while (link.queue.size() > 0 && link.hasRoom()) {
       Operation<?> operation = link.queue.first();
       leaveQueue(operation);
+      if (endLateRetry(operation)) continue;
       link.window.onBegun(loop.nowMs());
       link.send(operation);
     }
@@ -70,6 +72,7 @@ final class Operations {
   void unbind(Operation<?> operation) {
     if (operation.link == null) return;
     operation.link = null;
+    operation.heardAtCheck = -1;
     operation.leaveOrder();
   }
 
@@ -84,6 +87,13 @@ final class Operations {
     unbind(operation);
     operation.timer.stop();
     operation.onRetired();
+  }
+
+  /** Fails a refused write with its refusal if a queue or a late timer has held it too long. Returns whether it did. */
+  private boolean endLateRetry(Operation<?> operation) {
+    if (operation.attempts == 0 || !operation.kind.acts() || !Retry.isTooLate(operation, loop.nowMs())) return false;
+    fail(operation, Failures.gaveUp(operation.lastError, operation.attempts, operation.timeoutMs));
+    return true;
   }
 
   /**

@@ -10,6 +10,9 @@ final class Retry {
   private static final int MAX_MS = 200;
   /** Passes through all replicas after which "unavailable" is reported, rather than waiting for the deadline. */
   private static final int UNAVAILABLE_ROUNDS = 2;
+  /** A refused write is not sent again in this last part of its time, or in the last eighth if that is less. */
+  private static final double LAST_ANSWER_MS = 200;
+  private static final double LAST_ANSWER_SHARE = 0.125;
 
   private Retry() {}
 
@@ -22,6 +25,12 @@ final class Retry {
   static boolean mayRepeat(Request.Kind kind, MemDbException error) {
     if (error.isAtLastingLimit()) return false;
     return kind != Request.Kind.OWN && error.isRetryable() && (error.outcome() == Outcome.NOT_APPLIED || !kind.acts());
+  }
+
+  /** Whether it is too late for a retry. A write that is unanswered at its deadline would have an unknown outcome. */
+  static boolean isTooLate(Operation<?> operation, double atMs) {
+    double marginMs = operation.kind.acts() ? Math.min(LAST_ANSWER_MS, operation.timeoutMs * LAST_ANSWER_SHARE) : 0;
+    return atMs >= operation.deadlineMs - marginMs;
   }
 
   /** The delay before the next attempt after this refusal, or NEVER. */

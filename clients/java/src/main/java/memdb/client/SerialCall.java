@@ -56,7 +56,7 @@ final class SerialCall<T> extends Call<T> {
     private final boolean isFirst = !isRepeated;
     /** Null once it has ended. */
     private Operation<?> operation;
-    /** The operation's {@code attempts} at the last hedge check. */
+    /** The operation's {@code attempts} at the last hedge check; -1 if it was yet to be resent. */
     private int refusals;
 
     @Override
@@ -128,7 +128,7 @@ final class SerialCall<T> extends Call<T> {
     boolean isDue = leftMs() >= 1 && routes != null && open.size() < routes.ownersAtHand();
     for (Copy copy : open) {
       if (copy.operation.state != Operation.State.SENT || copy.operation.attempts != copy.refusals) isDue = false;
-      copy.refusals = copy.operation.attempts;
+      copy.refusals = copy.operation.state == Operation.State.BACKING_OFF ? -1 : copy.operation.attempts;
     }
     if (isDue) {
       isRepeated = true;

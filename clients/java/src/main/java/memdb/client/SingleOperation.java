@@ -93,6 +93,11 @@ final class SingleOperation<T> extends Operation<T> {
   }
 
   @Override
+  boolean hasWriteToItsKeys() {
+    return request.target().name() != null && operations.order.hasWriteUnderWay(hash);
+  }
+
+  @Override
   void leaveOrder() {
     if (isWrite()) operations.order.unbind(hash);
     else if (isShared) operations.sharedReads.leaveShared(this, hash);
