@@ -46,7 +46,7 @@ const HEDGE_MS = 60;
  * dead that is silent for twice as long.
  */
 const [DUE_MS, DUE_SHARE] = [250, 1 / 8];
-/** A page waits for this share of its timeout for a slow replica that could spare its keys their rounds. */
+/** A page waits for this share of its timeout for a busy replica that could spare its keys their rounds. */
 const PATIENCE_SHARE = 1 / 2;
 /** The first step of a page reads so many doubts, and each further one twice as many. So a page advances even where rounds are slow. */
 const [DOUBTS_FIRST, DOUBTS_MAX] = [24, 256];
@@ -435,9 +435,10 @@ export class Ranges {
     if (state !== 'late') return state === 'waiting';
     const { health, links, turn } = this.#options;
     const { nowMs } = turn;
-    if (nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
-    if (!health.isResponsive(member) || health.isDiskHung(member)) return false;
-    return nowMs - (links[member]?.heardMs ?? atMs) < dueAtMs - beganAtMs || health.reportOf(member)?.isBusy === true;
+    const dueMs = dueAtMs - beganAtMs;
+    const isSilent = nowMs - (links[member]?.heardMs ?? nowMs) >= 2 * dueMs;
+    if (isSilent || nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
+    return nowMs - atMs < dueMs || health.reportOf(member)?.isBusy === true;
   }
 }
 

@@ -49,6 +49,30 @@ test('a page of new serial keys waits for a replica that is only slow, and takes
     t.is(reads, 0);
   }));
 
+for (const slow of ['n1', 'n2', 'n3'])
+  test(`a page of new serial keys waits for a slow sync of ${slow}, and not for one that hangs`, (t) =>
+    withClient({}, async (db, cluster) => {
+      const { world } = cluster;
+      const { behaviour } = world.disk(slow);
+      const pages = () => Promise.all(cluster.names.map(() => keysOf(db, { prefix: 'cart:' })));
+      await pages();
+      await pass(cluster, 100);
+      await Promise.all(named('cart:', 10).map((key) => db.json().update(key, () => 1)));
+      // A listing waits until its records are durable.
+      const writes = [db.set('cart:a', 'v')];
+      behaviour.syncMsMin = behaviour.syncMsMax = 150;
+      await pass(cluster, 20);
+      t.is((await costOf(cluster, pages))[1], 0);
+      behaviour.isHung = true;
+      writes.push(db.set('cart:b', 'v'));
+      await pass(cluster, 20);
+      const beganAtMs = world.nowMs;
+      await pages();
+      t.true(world.nowMs - beganAtMs < 500, `${world.nowMs - beganAtMs}`);
+      behaviour.isHung = false;
+      await Promise.all(writes);
+    }));
+
 test('many pages of new serial keys advance with a node dead, although their rounds outlast the timeout', (t) =>
   withClient({}, async (db, cluster) => {
     const scopes = Array.from({ length: 8 }, (_, at) => `cart:${at}:`);
