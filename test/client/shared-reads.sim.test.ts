@@ -159,3 +159,15 @@ test('no read is shared to a connection that is full', (t) =>
     },
     { maxInFlight: 1 },
   ));
+
+test('a burst of reads of one key that fills its connection is sent once', (t) =>
+  withClient(
+    { hasOneOrder: true },
+    async (db, cluster) => {
+      for (let turn = 0; turn < 3; turn++) {
+        const burst = () => Promise.all(KEYS.map(() => db.get('hot')));
+        t.deepEqual(await requestsDuring(cluster, 'get', burst), [KEYS.length, 0, 0]);
+      }
+    },
+    { maxInFlight: 4 },
+  ));

@@ -58,7 +58,8 @@ export class SharedReads {
     const earlier = this.#latest[bucket];
     const link = (earlier?.link as Link | undefined) ?? routes.pickReader(read.hash, this.#nextRun());
     if (link === undefined || link.isSilent || link.pending.abandoned >= ABANDONED_READS_MAX) return undefined;
-    if (!link.hasCapacity || link.queue.length > 0) return undefined;
+    // Behind an earlier one it must wait, or all of those would be recalled.
+    if (earlier === undefined && (!link.hasCapacity || link.queue.length > 0)) return undefined;
     read.route = 'shared';
     read.earlierShared = earlier;
     if (earlier !== undefined) earlier.laterShared = read;

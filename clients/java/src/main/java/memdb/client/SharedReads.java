@@ -48,7 +48,8 @@ final class SharedReads {
     SingleOperation<?> earliest = earliestOf(hash);
     Link link = earliest == null ? routes.pickReader(hash, reads++ / RUN_READS) : earliest.link;
     if (link == null || link.isSilent || link.owesManyAbandoned()) return null;
-    if (!link.hasRoom() || link.queue.size() > 0) return null;
+    // Behind an earlier one it must wait, or all of those would be recalled.
+    if (earliest == null && (!link.hasRoom() || link.queue.size() > 0)) return null;
     byBucket.computeIfAbsent(bucket, absent -> new LinkedHashSet<>()).add(read);
     return link;
   }

@@ -46,11 +46,13 @@ final class SingleOperation<T> extends Operation<T> {
   void recall(Routes routes) {
     Link former = link;
     Link usual = routes.pick(hash, 0);
+    long heard = heardAtCheck;
     operations.unbind(this);
     isShared = false;
     wasDiverted = false;
     if (usual == former) {
       link = former;
+      heardAtCheck = heard;
       operations.sharedReads.enterUsual(hash);
       return;
     }
