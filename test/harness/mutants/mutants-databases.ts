@@ -68,6 +68,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purges-starve-a-slow-write',
     why: 'Each survey of a purge closes the ballot of a large first write before its Accept arrives.',
+    workload: 'slow-pages',
     file: 'dist/src/serial/ballots.js',
     find: 'nowMs < this.#purgePausedUntilMs[partition]',
     replace: 'false',
@@ -75,6 +76,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'proposer-pulls-from-its-predecessor',
     why: 'A new proposer goes on pulling an older state, and meanwhile keeps no keys open.',
+    workload: 'slow-pages',
     file: 'dist/src/serial/round-driver.js',
     find: 'context.options.pulls.endSupersededPull(this.hash);',
     replace: '',
@@ -82,6 +84,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'successor-yields-back',
     why: 'A node that takes a key yields to the old holder, which yields to it.',
+    workload: 'slow-holders',
     file: 'dist/src/serial/round-driver.js',
     find: 'if (this.#attempts > 1)',
     replace: 'if (true)',

@@ -36,6 +36,7 @@ export const PROMOTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'join-outlives-promotion',
     why: 'The survivors begin to admit a node that asked before the cut, and is on the lost side.',
+    workload: 'promotions',
     file: 'dist/src/cluster/reconfiguration/request-queue.js',
     find: 'promoted !== topology.promotion?.epoch',
     replace: 'false',

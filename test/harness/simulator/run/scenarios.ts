@@ -35,6 +35,7 @@ import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateSharedReads } from './simulate-shared-reads.js';
 import { simulateSlowHolders } from './simulate-slow-holders.js';
+import { simulateSlowPages } from './simulate-slow-pages.js';
 import { simulateSmallestSettings } from './simulate-smallest-settings.js';
 import { simulateSpreading } from './simulate-spreading.js';
 import { simulateStarts } from './simulate-starts.js';
@@ -58,6 +59,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['servers', simulateServers],
   ['overload', simulateOverload],
   ['slow-holders', simulateSlowHolders],
+  ['slow-pages', simulateSlowPages],
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],

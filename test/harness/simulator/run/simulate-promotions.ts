@@ -62,6 +62,7 @@ class Run extends ClientRun {
   /** The machines that no fault may start. */
   readonly #off: Set<string>;
   #oldSide: string[] = [];
+  #hasOldSideReturned = false;
   #faultsEndMs = 0;
   /** The epoch in which a survivor was last asked for the promotion. */
   #base: WireTopology | undefined;
@@ -85,6 +86,7 @@ class Run extends ClientRun {
       onLine: (name, line) => {
         this.noteLine(name, line);
         if (line.event === 'epoch') this.#checkReplica(name);
+        if (line.event === 'epoch') this.#checkJoiner(name);
         if (line.event === 'epoch' && this.#isSlow && this.#cluster.node(name).topology?.promotion !== undefined)
           this.world.at(this.world.nowMs, () => this.#submit('pause'));
         if (line.event === 'promotion-requested') this.#base = this.#cluster.node(name).topology;
@@ -202,6 +204,15 @@ class Run extends ClientRun {
     }
   }
 
+  /** A join that begins for a node of the lost side cannot end, and holds up the new nodes. */
+  #checkJoiner(name: string): void {
+    const { topology } = this.#cluster.node(name);
+    if (topology?.promotion === undefined || this.#hasOldSideReturned) return;
+    for (const { host, standing } of topology.nodes)
+      if (standing === 'joining' && this.#oldSide.includes(host))
+        this.fail(`${name} begins to admit ${host} of the lost side, in epoch ${topology.epoch}`);
+  }
+
   #checkNodes(): void {
     const cluster = this.#cluster;
     const { promotion, replicas, replicationFactor, nodes } = cluster.topology as WireTopology;
@@ -256,7 +267,12 @@ class Run extends ClientRun {
     ]);
     if (request === undefined) this.#start([this.#cluster.names[members]]);
     else if (world.isRunning('n1')) this.#cluster.node('n1').reconfigurer?.submit(request, false);
-    await this.pass(random.between(300, 1800));
+    const endMs = world.nowMs + random.between(300, 1800);
+    // Half of the joins are cut off while their request is still queued.
+    const endsEarly = request === undefined && random.chance(0.5);
+    const isQueued = (name: string): boolean =>
+      world.isRunning(name) && this.#cluster.node(name).reconfigurer?.waiting[0]?.kind === 'join';
+    while (world.nowMs < endMs && !(endsEarly && this.#cluster.names.some(isQueued))) await this.pass(50);
   }
 
   #cut(): void {
@@ -355,6 +371,7 @@ class Run extends ClientRun {
 
   #returnOldSide(): void {
     this.note('the old side returns');
+    this.#hasOldSideReturned = true;
     // A joiner that the old side has not admitted may join the survivors, and its program would follow it.
     this.#sever(
       this.#oldSide.filter((name) => this.#isEmptied || name === this.#cluster.names[this.#shape[0]]),

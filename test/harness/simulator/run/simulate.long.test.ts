@@ -11,6 +11,7 @@ for (const workload of [
   'duels',
   'half-failures',
   'spreading',
+  'slow-pages',
   'atomic-reads-outside',
   'shared-connections-format5',
   'batons',
