@@ -49,7 +49,7 @@ test.serial(
 
     await keepsExpiry(t, page);
     await storeAndExplain(page);
-    await compareAndCount(page);
+    await compareAndCount(t, page);
     await goesBack(t, browser, page, adminUrl);
     await followsKey(t, page, await dev.connect());
     const victim = nodes.find(({ number }) => number === 3);
@@ -344,8 +344,19 @@ async function storeAndExplain(page: Page): Promise<void> {
   await page.getByText('Value, 3 bytes').waitFor();
 }
 
+/** Switches to the counters, and types a name before the next frame is painted. Gives what the field holds afterwards. */
+const TYPE_COUNTER_AT_ONCE = `(async () => {
+  [...document.querySelectorAll('button')].find((button) => button.textContent === 'Counters').click();
+  await null;
+  const input = document.getElementById('counter');
+  input.value = 'hits';
+  input.dispatchEvent(new Event('input'));
+  for (const frame of [1, 2, 3]) await new Promise(requestAnimationFrame);
+  return input.value;
+})()`;
+
 /** Exercises the serial operations, including a compare-and-set that fails after a concurrent write. */
-async function compareAndCount(page: Page): Promise<void> {
+async function compareAndCount(t: ExecutionContext, page: Page): Promise<void> {
   await page.getByLabel('Key', { exact: true }).fill('lock');
   await page.keyboard.press('Enter');
   await page.getByText('No value').waitFor();
@@ -353,9 +364,8 @@ async function compareAndCount(page: Page): Promise<void> {
   await page.getByRole('button', { name: 'Store if unchanged' }).click();
   await page.getByText('a majority, so every later round starts from it', { exact: false }).waitFor();
   await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
-  await page.getByRole('button', { name: 'Counters' }).click();
-  await page.getByLabel('Counter', { exact: true }).fill('hits');
-  await page.keyboard.press('Enter');
+  t.is(await page.evaluate(TYPE_COUNTER_AT_ONCE), 'hits');
+  await page.getByLabel('Counter', { exact: true }).press('Enter');
   await page.locator('output', { hasText: /^0$/ }).waitFor();
   await page.getByLabel('Amount').fill('5');
   await page.getByRole('button', { name: 'Add', exact: true }).click();

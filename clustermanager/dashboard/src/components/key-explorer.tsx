@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { addressOf, goTo, type Route } from '../route.js';
 import { CounterEntry } from './counter-entry.js';
 import { KeyEntry } from './key-entry.js';
@@ -13,8 +13,8 @@ export function KeyExplorer({ route }: { readonly route: Route }) {
   const [asked, setAsked] = useState(0);
   const shownDatabase = route.view === 'key' ? route.database : 0;
   const [database, setDatabase] = useState('');
-  useEffect(() => setDatabase(`${shownDatabase}`), [shownDatabase]);
-  useEffect(() => {
+  useLayoutEffect(() => setDatabase(`${shownDatabase}`), [shownDatabase]);
+  useLayoutEffect(() => {
     if (route.view === 'key' || route.view === 'counter') setView(route.view);
   }, [route.view]);
   const ask = (wanted: Route): void => {

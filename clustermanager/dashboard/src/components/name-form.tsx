@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 
 export interface NameFormProps {
   readonly label: string;
@@ -17,7 +17,8 @@ export function NameForm({ label, action, name, children, onSubmit }: NameFormPr
   const id = label.toLowerCase();
   const [typed, setTyped] = useState(name);
   const input = useRef<HTMLInputElement>(null);
-  useEffect(() => {
+  // An effect after the paint would overwrite what the user has typed meanwhile.
+  useLayoutEffect(() => {
     setTyped(name);
     if (name !== '') input.current?.focus();
   }, [name]);

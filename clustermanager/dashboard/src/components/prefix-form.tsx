@@ -1,4 +1,4 @@
-import { useContext, useEffect, useState } from 'preact/hooks';
+import { useContext, useLayoutEffect, useState } from 'preact/hooks';
 import type { KeyFilter } from '../route.js';
 import { KnownApplications, useOwner } from './database-label.js';
 
@@ -13,7 +13,7 @@ export interface PrefixFormProps {
 export function PrefixForm({ filter, noDatabase, onSubmit }: PrefixFormProps) {
   const [prefix, setPrefix] = useState(filter.prefix);
   const [database, setDatabase] = useState(`${filter.database ?? ''}`);
-  useEffect(() => {
+  useLayoutEffect(() => {
     setPrefix(filter.prefix);
     setDatabase(`${filter.database ?? ''}`);
   }, [filter.prefix, filter.database]);
