@@ -46,6 +46,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'long-command-wakes-nobody',
     why: 'A push by a command that has run in a thread wakes no waiter.',
+    workload: 'wake-ups',
     file: COMMANDS,
     find: 'for (const name of readyKeys) draft.readyKeys.push(name);',
     replace: '',

@@ -9,12 +9,14 @@ import { ClientRun } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 /** With a fault, and in all. */
-const [FAULTY_INCIDENTS, INCIDENTS] = [18, 20];
+const [FAULTY_INCIDENTS, INCIDENTS] = [18, 21];
 const FAULTS = ['none', 'slow-there', 'slow-back', 'lost-link', 'no-link', 'crash'] as const;
 /** Time for a wake-up once the fault is over: less than the interval at which a node without a link polls. */
 const WAKE_MS = 1500;
 const POLL_MS = 5000;
 const STEP_MS = 20;
+/** It runs too long for the main thread. */
+const LONG_PUSH = "for _ = 1, 2e7 do end return redis.call('RPUSH', KEYS[1], 'job')";
 
 /**
  * Clients wait for a list and listen to a channel at one node, while another client pushes and publishes at a second
@@ -44,6 +46,7 @@ class Run extends ClientRun {
   }
 
   protected incident(count: number): Promise<void> {
+    if (count === INCIDENTS - 1) return this.#pushFromThread();
     if (count >= FAULTY_INCIDENTS) return this.#appendAndDelete(count);
     return count % 6 < 4 ? this.#pushAndPublish(count) : this.#appendUnsent(count);
   }
@@ -136,6 +139,24 @@ class Run extends ClientRun {
     send(readers[0], `XREADGROUP GROUP g bob BLOCK 0 STREAMS ${key} >`);
     await wake([`DEL ${key}`]);
     for (const connection of [patient, ...readers, producer]) connection.close();
+  }
+
+  /** A script that has run in a thread wakes the waiter of an atomic database. */
+  async #pushFromThread(): Promise<void> {
+    const [here, there] = [0, 1].map(() => this.random.pick(this.#cluster.names));
+    const { key, greeting } = this.#keyAt(there, 1);
+    this.begin('thread', `${key}, from ${there} to ${here}`);
+    const [waiter] = await this.#connect(here, 1, greeting);
+    const [producer] = await this.#connect(there, 1, greeting);
+    this.#cluster.hasSlowThreads = false;
+    this.#send(producer, ['SET', `${key}-other`, '1']);
+    await this.#until(() => producer.pending === 0, WAKE_MS);
+    this.#send(waiter, ['BLPOP', key, '0']);
+    await this.pass(300);
+    this.#send(producer, ['EVAL', LONG_PUSH, '1', key]);
+    await this.#until(() => producer.pending === 0, 10 * WAKE_MS);
+    if (!(await this.#until(() => waiter.pending === 0, WAKE_MS))) this.fail('a waiter sleeps after a long script');
+    for (const connection of [waiter, producer]) connection.close();
   }
 
   /** A new key with a replica at `name`. Every other one is the only key of an atomic database. */
