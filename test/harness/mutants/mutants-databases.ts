@@ -28,7 +28,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'proposer-does-not-let-go',
     why: 'A proposer goes on with its rounds after it has asked its heir to bid, and both serve the database in turns.',
-    workload: 'spreading',
+    workload: 'hand-overs',
     file: 'dist/src/serial/proposer-directory.js',
     find: 'spreader.handOvers.heirOf(hash)',
     replace: '0',

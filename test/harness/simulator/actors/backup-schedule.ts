@@ -1,7 +1,7 @@
 import type { BackUpOptions } from '../../../../src/backup/back-up.js';
 import { History, type Target } from '../../../../src/backup/history/history.js';
 import type { Retention } from '../../../../src/backup/history/prune.js';
-import { partsOf, type RestorePoint } from '../../../../src/backup/history/restore-point.js';
+import { holdName, partsOf, type RestorePoint } from '../../../../src/backup/history/restore-point.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { BackupBucket } from './backup-bucket.js';
 
@@ -12,7 +12,8 @@ type Run = Pick<BackUpOptions, 'target' | 'keep' | 'nowMs'>;
 
 /**
  * A schedule whose runs are hours or weeks apart by its own clock, and may be killed, while its objects rot. It checks that
- * no damage is shared for a day, that no pause empties the target, and that no loss of keys is pruned unannounced.
+ * no damage is shared for a day, that no pause empties the target, that no loss of keys is pruned unannounced, and that
+ * a restore point stays while a restore holds it.
  */
 export class BackupSchedule {
   readonly #bucket: BackupBucket;
@@ -33,11 +34,15 @@ export class BackupSchedule {
   /** Has `backUp` take the next backup, and checks the target, however that ends. */
   async next(backUp: (run: Run) => Promise<unknown>): Promise<void> {
     this.#nowMs += this.#random.pick([1, 8, 12, 12, 500]) * HOUR_MS;
+    const [target, before] = [this.#bucket.target(false), this.#points];
+    const held = this.#random.chance(0.3) ? before.at(0) : undefined;
+    if (held !== undefined) await target.store.write(holdName(held.id, this.#nowMs + HOUR_MS / 2, '0'), Buffer.of());
     try {
       await backUp({ target: this.#bucket.target(true), keep: this.#keep, nowMs: () => this.#nowMs });
     } finally {
-      const [target, before] = [this.#bucket.target(false), this.#points];
       this.#points = (await (await History.read(target)).points()).flatMap((point) => ('damage' in point ? [] : point));
+      if (held !== undefined && !this.#points.some(({ id }) => id === held.id))
+        this.#onBroken(`restore point ${held.id} is pruned while a restore holds it`);
       const newest = this.#points.at(-1);
       if (newest !== undefined) {
         this.#checkSharing(newest);

@@ -14,6 +14,7 @@ import { simulateFullDisks } from './simulate-full-disks.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateGrowth } from './simulate-growth.js';
 import { simulateHalfFailures } from './simulate-half-failures.js';
+import { simulateHandOvers } from './simulate-hand-overs.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
 import { simulateJoins } from './simulate-joins.js';
@@ -60,6 +61,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['overload', simulateOverload],
   ['slow-holders', simulateSlowHolders],
   ['slow-pages', simulateSlowPages],
+  ['hand-overs', simulateHandOvers],
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],

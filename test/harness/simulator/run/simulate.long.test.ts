@@ -11,6 +11,7 @@ for (const workload of [
   'duels',
   'half-failures',
   'spreading',
+  'hand-overs',
   'slow-pages',
   'atomic-reads-outside',
   'shared-connections-format5',
