@@ -46,7 +46,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 12300234 the pairing with a smaller server gave two processes twice the partitions of the other two.
   // In 12301123 a slow holder and its successor yielded to each other.
   // In 15100449 the writers of libraries began new changes after the end of the load, until the checks ran.
+  // In 1277118747 the limits of the applications were never lifted, since no node ran at the end of the load.
   any: [
+    1277118747,
     15100449,
     12301123,
     12300234,

@@ -63,7 +63,7 @@ export class LoadApplications {
     return libraryClient(cluster, ports, { key, keyPrefix, timeoutMs: 500, connectTimeoutMs: 600_000 });
   }
 
-  /** Asks a member for one change that it lacks. Returns whether all that run have every one. */
+  /** Asks a member for one change that it lacks. Returns whether some run, and all those have every one. */
   #request(): boolean {
     const { cluster } = this.#options;
     const nodes = cluster.members.filter((name) => cluster.world.isRunning(name)).map((name) => cluster.node(name));
@@ -74,7 +74,7 @@ export class LoadApplications {
     const revision = node?.topology?.applications?.revision ?? 0;
     if (next !== undefined && node?.phase === 'running')
       node.reconfigurer?.submit({ kind: 'application', revision, name: next.name, next }, false);
-    return next === undefined;
+    return nodes.length > 0 && next === undefined;
   }
 
   #agree(): void {
