@@ -149,7 +149,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'old-log-for-a-new-owner',
     why: 'A new replica is streamed writes from before it became a replica, even deleted and purged ones.',
-    workload: 'moves',
+    workload: 'old-logs',
     file: 'dist/src/replicas/stream-positions.js',
     find: 'Math.max(this.#ownedSince.startLsnOf(replica, partition),',
     replace: 'Math.max(0, ',

@@ -22,6 +22,7 @@ import { simulateKeyRotations } from './simulate-key-rotations.js';
 import { simulateLateWrites } from './simulate-late-writes.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
+import { simulateOldLogs } from './simulate-old-logs.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
 import { simulatePromotions } from './simulate-promotions.js';
@@ -62,6 +63,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['slow-holders', simulateSlowHolders],
   ['slow-pages', simulateSlowPages],
   ['hand-overs', simulateHandOvers],
+  ['old-logs', simulateOldLogs],
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],

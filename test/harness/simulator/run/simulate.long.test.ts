@@ -12,6 +12,7 @@ for (const workload of [
   'half-failures',
   'spreading',
   'hand-overs',
+  'old-logs',
   'slow-pages',
   'atomic-reads-outside',
   'shared-connections-format5',
