@@ -46,9 +46,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 12300234 the pairing with a smaller server gave two processes twice the partitions of the other two.
   // In 12301123 a slow holder and its successor yielded to each other.
   // In 15100449 the writers of libraries began new changes after the end of the load, until the checks ran.
-  // In 1277118747 the limits of the applications were never lifted, since no node ran at the end of the load.
   any: [
-    1277118747,
     15100449,
     12301123,
     12300234,
@@ -145,6 +143,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'watch-purge': [25],
   // A deletion that had removed the entries failed at the register, and was answered as not applied.
   'ending-counters': [5],
+  // The limits of the applications were never lifted, since no node ran at the end of the load.
+  'large-rounds-inside': [1277118747],
 };
 
 /** The long tests run the last seed of these loads, and the extended tests all other seeds. */
