@@ -6,7 +6,7 @@
 /** The first version of the cluster's message and log format, used by release 0.1.0. */
 export const FORMAT_FIRST = 1;
 /** The newest version of the cluster's message and log format that this release can read and write. */
-export const FORMAT_HIGHEST = 7;
+export const FORMAT_HIGHEST = 8;
 /**
  * The format version that introduced Paxos proposals on the replication streams, first proposals without Prepare, and
  * purges of deleted keys agreed among replicas.

@@ -24,7 +24,7 @@ export interface FormatLimits {
 const UPGRADE_SHARE = 0.12;
 const OLDER_FORMAT_SHARE = 0.06;
 /** The formats to begin in. The last release's has most weight. */
-const OLDER_FORMATS: readonly number[] = [1, 2, 3, 4, 5, 6, 6, 6];
+const OLDER_FORMATS: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 7, 7];
 const OLDER_NODE_SHARE = 0.5;
 
 const RELEASE_0_1: number = 511 | Feature.change;
@@ -40,6 +40,7 @@ const FEATURES: Readonly<Record<number, readonly number[]>> = {
   4: [RELEASE_0_3],
   5: [RELEASE_0_3],
   6: [RELEASE_0_3 | Feature.endings],
+  7: [RELEASE_0_3 | Feature.endings],
 };
 
 export function drawFormats({ formatMin, isMixed }: FormatLimits, random: SimRandom): Formats {

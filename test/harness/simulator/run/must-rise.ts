@@ -91,4 +91,5 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   upgrade3: ['upgraded_amid_load'],
   upgrade5: ['upgraded_amid_load'],
   upgrade6: ['upgraded_amid_load'],
+  upgrade7: ['upgraded_amid_load'],
 };

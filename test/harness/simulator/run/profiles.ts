@@ -2,7 +2,6 @@ import {
   FORMAT_APPLICATIONS,
   FORMAT_COLLECTIONS,
   FORMAT_DATABASE_LIMITS,
-  FORMAT_HIGHEST,
   FORMAT_RANGES,
   FORMAT_WHOLE_REDIS,
 } from '../../../../src/model/cluster-format.js';
@@ -377,7 +376,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   limiters: (random) => {
     const profile = withIncidents(Limiters, random);
     const { purgePace, partitions } = shortLived(profile, random);
-    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_HIGHEST };
+    return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_RANGES };
   },
   /** Applications that are created, rotated and removed while they write. */
   applications: (random) => {
@@ -386,7 +385,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     return { ...profile, purgePace, partitions, counters: 0, formatMin: FORMAT_APPLICATIONS, staysOutside: true };
   },
   /** Applications that give databases back while they write. */
-  lenders: (random) => ({ ...withIncidents(Lenders, random), formatMin: FORMAT_HIGHEST }),
+  lenders: (random) => ({ ...withIncidents(Lenders, random), formatMin: FORMAT_RANGES }),
   /** Watches of the client library on an atomic database. */
   'watched-database': (random) => withIncidents(WatchedDatabase, random),
   /** Reads and scans of an atomic database whose keys come and go. */
