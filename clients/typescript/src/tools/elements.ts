@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import {
   byteText,
   capabilitiesOf,
@@ -48,6 +49,8 @@ export interface ElementEdit {
   readonly type: ElementsTypeName;
   readonly before?: EditedElement | undefined;
   readonly after?: EditedElement | undefined;
+  /** Applies the edit only if `before` is still there with its given value or score, and no other element has the name of `after`. */
+  readonly ifUnchanged?: boolean | undefined;
 }
 
 const ELEMENTS_PER_PAGE = 50;
@@ -65,6 +68,20 @@ return 1`;
 const EDIT_FIELD = `local ms = redis.call('HPEXPIRETIME', KEYS[1], 'FIELDS', 1, ARGV[1])[1]
 redis.call('HSET', KEYS[1], ARGV[2], ARGV[3])
 if ms > 0 then redis.call('HPEXPIREAT', KEYS[1], string.format('%.0f', ms), 'FIELDS', 1, ARGV[2]) end`;
+
+/** Does what `commandsOfEdit` otherwise does for a hash, set or sorted set, after comparing. It takes `optionalWord`s. */
+const EDIT_UNCHANGED = `local key, read, add, remove, keepsExpiry = KEYS[1], unpack(ARGV, 1, 4)
+local function word(at) return ARGV[at] ~= '' and string.sub(ARGV[at], 2) end
+local function held(name) local reply = redis.call(read, key, name) return reply ~= 0 and reply end
+local old, seen, new, value = word(5), word(6), word(7), word(8)
+if old and (not held(old) or (seen and held(old) ~= seen)) then return 0 end
+if new and new ~= old and held(new) then return 0 end
+local ms = old and keepsExpiry == 'true' and redis.call('HPEXPIRETIME', key, 'FIELDS', 1, old)[1] or 0
+if new then redis.call(add, key, unpack(add == 'zadd' and {value, new} or {new, value or nil})) end
+if new and ms > 0 then redis.call('HPEXPIREAT', key, string.format('%.0f', ms), 'FIELDS', 1, new) end
+if old and old ~= new then redis.call(remove, key, old) end
+return 1`;
+const READ_COMMANDS = { field: 'hget', score: 'zscore', value: 'sismember' } as const;
 
 /** Reads a page of a collection; the first has the cursor undefined. Returns undefined if the key holds none. */
 export async function readElements(
@@ -119,7 +136,7 @@ function pageCommand(type: ElementsTypeName, name: Uint8Array, cursor: string | 
 
 /**
  * Changes one element of a collection in one step, and creates the collection if the key is absent. Returns false, and
- * changes nothing, if a list no longer has `before` at its index. Throws MemDbError if the edit lacks a part.
+ * changes nothing, if a list no longer has `before` at its index, or `ifUnchanged` forbids it. Throws MemDbError if the edit lacks a part.
  */
 export async function editElement(
   client: Client,
@@ -134,10 +151,11 @@ export async function editElement(
     true,
     options,
   );
-  return TYPE_DESCRIPTORS[edit.type].remove !== undefined || reply !== 0;
+  return (TYPE_DESCRIPTORS[edit.type].remove !== undefined && edit.ifUnchanged !== true) || reply !== 0;
 }
 
-function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, hasExpiries: boolean): Command[] {
+function commandsOfEdit(name: Uint8Array, edit: ElementEdit, hasExpiries: boolean): Command[] {
+  const { type, before, after } = edit;
   const part = <Name extends keyof EditedElement>(
     element: EditedElement | undefined,
     wanted: Name,
@@ -157,6 +175,13 @@ function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, 
   if (parts[1] === 'score' && after !== undefined && !SCORE.test(part(after, 'score')))
     refuse('A score is a number such as 1.5, inf or -inf.');
   const [oldName, newName] = [before, after].map((one) => one && part(one, parts[0]));
+  if (edit.ifUnchanged === true) {
+    const [, second] = parts;
+    const read = READ_COMMANDS[second === 'score' ? second : (parts[0] as 'field' | 'value')];
+    const words = [oldName, second && before?.[second], newName, second && after && part(after, second)];
+    const keepsExpiry = `${hasExpiries && type === 'hash'}`;
+    return [['eval', EDIT_UNCHANGED, 1, name, read, add, remove, keepsExpiry, ...words.map(optionalWord)]];
+  }
   const commands: Command[] = [];
   // Adding comes first, since a collection would vanish with its last element, and lose its expiry.
   if (newName !== undefined) {
@@ -167,6 +192,11 @@ function commandsOfEdit(name: Uint8Array, { type, before, after }: ElementEdit, 
   if (oldName !== undefined && (newName === undefined || byteText(oldName) !== byteText(newName)))
     commands.push([remove, name, oldName]);
   return commands;
+}
+
+/** Empty for none, so that an empty name or value needs a mark before it. */
+function optionalWord(word: Uint8Array | string | undefined): Uint8Array {
+  return word === undefined ? new Uint8Array(0) : Buffer.concat([Buffer.from('='), Buffer.from(word)]);
 }
 
 function refuse(message: string): never {
