@@ -96,6 +96,41 @@ for (const database of [0, 3, 16]) {
     t.like(await bodyOf('GET', path), { found: false });
   });
 
+  test.serial(
+    `database ${database}: with ifUnchanged, an edit replaces only the element that it has seen`,
+    async (t) => {
+      const edit = async (type: string, before?: object, after?: object) =>
+        (await bodyOf('POST', `/keys/seen-${type}/elements${query}`, { type, before, after, ifUnchanged: true }))
+          .applied;
+      const [a, b, empty] = [{ value: 'a' }, { value: 'b' }, { value: '' }];
+      await redis.ask(select, 'HSET seen-hash a a', 'HPEXPIREAT seen-hash 4102444800000 FIELDS 1 a');
+      await redis.ask('ZADD seen-zset 0.1 a', 'SADD seen-set a');
+      const cases: [string, object | undefined, object | undefined, boolean][] = [
+        ['hash', undefined, { field: a, value: b }, false],
+        ['hash', { field: a, value: b }, { field: a, value: b }, false],
+        ['hash', { field: a, value: a }, { field: empty, value: empty }, true],
+        ['hash', undefined, { field: b, value: b }, true],
+        ['hash', { field: b, value: b }, { field: empty, value: b }, false],
+        ['hash', { field: b, value: empty }, undefined, false],
+        ['hash', { field: b }, undefined, true],
+        ['zset', { value: a, score: '2' }, { value: a, score: '3' }, false],
+        ['zset', { value: a, score: '0.1' }, { value: b, score: '3' }, true],
+        ['set', { value: b }, { value: empty }, false],
+        ['set', { value: a }, { value: b }, true],
+      ];
+      for (const [type, before, after, applied] of cases)
+        t.is(await edit(type, before, after), applied, JSON.stringify([type, before, after]));
+      const [field, ...others] = (await bodyOf('GET', `/keys/seen-hash/elements${query}`)).elements;
+      t.deepEqual(
+        [field.field.value, field.value.value, field.expiresAt, others],
+        ['', '', '2100-01-01T00:00:00.000Z', []],
+      );
+      t.deepEqual(await redis.ask('ZRANGE seen-zset 0 -1 WITHSCORES'), ['b', '3']);
+      t.deepEqual(await redis.ask('SMEMBERS seen-set'), ['b']);
+      await redis.ask('DEL seen-hash seen-zset seen-set');
+    },
+  );
+
   test.serial(`database ${database}: collections are paged through and edited`, async (t) => {
     const edit = (type: string, before?: object, after?: object) =>
       bodyOf('POST', `/keys/${type}/elements${query}`, { type, before, after });

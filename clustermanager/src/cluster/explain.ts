@@ -2,7 +2,7 @@ import { type Client, type OwnerVersion, previewCollection } from '@memdb/client
 import type { z } from 'zod';
 import type { explanationSchema } from '../requests/schemas.js';
 import type { NodeView } from './node-view.js';
-import { type ShownValue, showKey, showValue } from './shown-value.js';
+import { markLock, type ShownValue, showKey, showValue } from './shown-value.js';
 
 type Explanation = z.infer<typeof explanationSchema>;
 
@@ -19,6 +19,7 @@ export async function explainKey(client: Client, nodes: readonly NodeView[], key
     ...facts,
     found,
     ...showValue(bytes),
+    ...markLock(bytes),
     preview: facts.collection && (await previewOf(client, key, facts.collection)),
     expiresAt: found ? (expiresAt?.toISOString() ?? null) : undefined,
     stamp,

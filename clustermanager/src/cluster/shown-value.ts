@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { decodeLockLine } from '@memdb/protocol';
 import { SHOWN_VALUE_BYTES_MAX } from '../limits.js';
 
 export interface ShownValue {
@@ -34,4 +35,9 @@ export function showValue(
   } catch {
     return { valueBase64: Buffer.from(shown).toString('base64'), ...facts };
   }
+}
+
+/** Marks the value of a lock, whose key exists only while the lock is held. */
+export function markLock(bytes: Uint8Array | undefined): { readonly isLock?: true } {
+  return bytes !== undefined && decodeLockLine(bytes) !== undefined ? { isLock: true } : {};
 }

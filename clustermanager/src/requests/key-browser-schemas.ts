@@ -2,7 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { ELEMENTS_TYPES } from '@memdb/protocol';
 import { DATABASE_NUMBER_MAX } from '../limits.js';
 import { strictObjectSchema } from './exact-schema.js';
-import { base64Schema, hasOneValue, keyParameter, keyQuery, ONE_VALUE, valueSchema } from './schemas.js';
+import { base64Schema, hasOneValue, isLockSchema, keyParameter, keyQuery, ONE_VALUE, valueSchema } from './schemas.js';
 import { storeFields, storeOptions } from './store-schemas.js';
 
 /** The requests and answers that list keys, edit collections and delete prefixes. */
@@ -44,7 +44,12 @@ export const keyFactsSchema = z.object({
 });
 
 export const keyContentSchema = z
-  .object({ ...valueSchema.shape, ...keyFactsSchema.shape, type: z.string().describe('none if the key is absent') })
+  .object({
+    ...valueSchema.shape,
+    ...keyFactsSchema.shape,
+    type: z.string().describe('none if the key is absent'),
+    isLock: isLockSchema,
+  })
   .openapi('KeyContent');
 
 export const keyListSchema = z
@@ -54,7 +59,11 @@ export const keyListSchema = z
   })
   .openapi('KeyList');
 
-export const prefixStepSchema = z.object({ keys: z.number().int().describe('in this step'), cursor: nextCursor });
+export const prefixStepSchema = z.object({
+  keys: z.number().int().describe('in this step'),
+  hasLocks: z.literal(true).optional().describe('in the first step of a count: a held lock has the prefix'),
+  cursor: nextCursor,
+});
 
 const editableTypeSchema = z.enum(ELEMENTS_TYPES);
 
@@ -103,6 +112,12 @@ export const elementEditSchema = strictObjectSchema({
   type: editableTypeSchema,
   before: givenElementSchema.optional().describe('the element to replace or remove'),
   after: givenElementSchema.optional().describe('the element to add, or to put in its place'),
+  ifUnchanged: z
+    .boolean()
+    .optional()
+    .describe(
+      'true: only if `before` still has its given value or score, and no other element has the name of `after`',
+    ),
 });
 
 export const expirySchema = strictObjectSchema({

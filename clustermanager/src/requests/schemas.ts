@@ -296,6 +296,8 @@ const previewedCollectionSchema = z.object({
   readMore: z.string().describe('the Redis command that reads more of them'),
 });
 
+export const isLockSchema = z.literal(true).optional().describe('the value is a held lock or election');
+
 export const explanationSchema = z
   .object({
     ...shownKeyShape,
@@ -305,6 +307,7 @@ export const explanationSchema = z
     found: z.boolean(),
     ...valueSchema.shape,
     collection: collectionTypeSchema,
+    isLock: isLockSchema,
     preview: previewedCollectionSchema.optional().describe('of a collection'),
     expiresAt: z.iso.datetime().nullable().optional().describe('of a value; null: it stays'),
     stamp: stampSchema,

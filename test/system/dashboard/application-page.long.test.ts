@@ -34,6 +34,7 @@ test('the REST API and the page of an application show all that it has, by its o
   await shows(scene, page, 'of 16.0 MiB');
   await browsesByKeyboard(scene, page);
   await edits(scene, page);
+  await editsElementAndWarnsOfLock(scene, page);
   await page.setViewportSize({ width: 360, height: 800 });
   await browsesRedisOnPhone(scene, page);
   await showsOtherTabs(scene, page);
@@ -178,11 +179,12 @@ async function edits(scene: Scene, page: Page): Promise<void> {
   const key = `${MARKUP}:${ODD}`;
   await press(page, 'Edit');
   await page.getByLabel('New value').fill('typed');
-  await db.set(key, 'brief', { ttlMs: 1 });
-  await shows(scene, page, 'Store creates it again, without an expiry');
   await db.set(key, 'by another', { ttlMs: 3_600_000 });
   const { expiresAt } = await db.getVersion(key);
   await shows(scene, page, 'The key has changed since');
+  await type(page, 'Control+Enter');
+  await shows(scene, page, 'Not stored, because the key has changed');
+  t.deepEqual([await page.getByLabel('Current value').textContent(), await db.get(key)], ['by another', 'by another']);
   await type(page, 'Control+Enter');
   await page.locator('button:focus', { hasText: 'Edit' }).waitFor();
   t.like(await db.getVersion(key), { value: 'typed', expiresAt });
@@ -201,6 +203,27 @@ async function edits(scene: Scene, page: Page): Promise<void> {
   await press(page, 'Delete 130 keys');
   await treeName(page, 'many:').waitFor({ state: 'hidden' });
   t.deepEqual([await db.get(key), await db.get(MANY[0]), await db.atomic(1).get(MANY[0])], [undefined, undefined, 'x']);
+}
+
+async function editsElementAndWarnsOfLock(scene: Scene, page: Page): Promise<void> {
+  const { t, db } = scene;
+  await treeName(page, 'cart').click();
+  await press(page, 'Edit');
+  await db.hash('cart').set(MARKUP, 'by another');
+  await press(page, 'Store');
+  await shows(scene, page, 'the element has changed since it was shown');
+  t.is(await db.hash('cart').get(MARKUP), 'by another');
+  await press(page, 'Cancel');
+  await treeName(page, 'lock:').click();
+  await type(page, 'Delete');
+  await page.getByRole('dialog').getByText('A held lock is among them').waitFor();
+  await press(page, 'Cancel');
+  await treeName(page, `lock:${MARKUP}`).click();
+  await shows(scene, page, 'This key is a held lock');
+  await press(page, 'Delete the key');
+  await page.getByRole('dialog').getByText('This key is a held lock').waitFor();
+  await press(page, 'Cancel');
+  await press(page, 'Close the key');
 }
 
 async function browsesRedisOnPhone(scene: Scene, page: Page): Promise<void> {

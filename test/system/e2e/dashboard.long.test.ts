@@ -177,7 +177,7 @@ test.serial(
     await page.getByRole('dialog', { name: 'Delete user:1?' }).waitFor();
     await tabTo('Delete');
     await page.keyboard.press('Enter');
-    await page.getByText('No value').waitFor();
+    await page.getByText('No value', { exact: true }).waitFor();
     await page.getByLabel('Key', { exact: true }).focus();
     await page.keyboard.press('Shift+Tab');
     t.is((await focused()).name, 'Counters');
@@ -293,20 +293,24 @@ async function goesBack(t: ExecutionContext, browser: Browser, page: Page, admin
 async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<void> {
   await page.getByLabel('Key', { exact: true }).fill('live');
   await page.keyboard.press('Enter');
-  await page.getByText('No value').waitFor();
+  await page.getByText('No value', { exact: true }).waitFor();
   for (const value of ['one', 'seven']) {
     await db.set('live', value);
     await page.getByText(`Value, ${value.length} bytes`).waitFor();
   }
   await db.delete('live');
-  await page.getByText('No value').waitFor();
+  await page.getByText('No value', { exact: true }).waitFor();
   await page.locator('#value').fill('typed');
   await db.set('live', 'by another');
   await page.getByText('The key has changed since you began to edit it.').waitFor();
-  t.is(await page.locator('#value').inputValue(), 'typed');
+  await page.getByRole('button', { name: 'Store', exact: true }).click();
+  await page.getByLabel('Current value').getByText('by another').waitFor();
+  t.deepEqual([await page.locator('#value').inputValue(), await db.get('live')], ['typed', 'by another']);
+  await page.getByRole('button', { name: 'Overwrite' }).click();
+  await page.getByText('Value, 5 bytes').waitFor();
   await page.getByLabel('Key', { exact: true }).fill('cart');
   await page.getByRole('button', { name: 'Explain' }).click();
-  await page.getByText('No value').waitFor();
+  await page.getByText('No value', { exact: true }).waitFor();
   const words = ['HSET', 'cart', '<b>field</b>', 'name\u202Egnp.exe'].map((word) => Buffer.from(word));
   await db.relayCommands('cart', [words], true);
   await page.getByText('Hash of 1 element').waitFor();
@@ -329,9 +333,6 @@ async function keepsExpiry(t: ExecutionContext, page: Page): Promise<void> {
   await store.click();
   await page.getByText('Value, 6 bytes').waitFor();
   t.regex((await kept.textContent()) ?? '', /, in (1 h 0|5\d) min$/);
-  await page.getByRole('button', { name: 'Store if unchanged' }).click();
-  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
-  t.regex((await kept.textContent()) ?? '', /, in (1 h 0|5\d) min$/);
 }
 
 async function storeAndExplain(page: Page): Promise<void> {
@@ -340,7 +341,7 @@ async function storeAndExplain(page: Page): Promise<void> {
   await page.getByText('No replica that answered has ever held this key.').waitFor();
   await page.locator('#value').fill('Ada');
   await page.getByRole('button', { name: 'Store', exact: true }).click();
-  await page.getByText('every replica that answered (3) holds it', { exact: false }).waitFor();
+  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
   await page.getByText('Value, 3 bytes').waitFor();
 }
 
@@ -359,9 +360,9 @@ const TYPE_COUNTER_AT_ONCE = `(async () => {
 async function compareAndCount(t: ExecutionContext, page: Page): Promise<void> {
   await page.getByLabel('Key', { exact: true }).fill('lock');
   await page.keyboard.press('Enter');
-  await page.getByText('No value').waitFor();
+  await page.getByText('No value', { exact: true }).waitFor();
   await page.locator('#value').fill('mine');
-  await page.getByRole('button', { name: 'Store if unchanged' }).click();
+  await page.getByRole('button', { name: 'Store', exact: true }).click();
   await page.getByText('a majority, so every later round starts from it', { exact: false }).waitFor();
   await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
   t.is(await page.evaluate(TYPE_COUNTER_AT_ONCE), 'hits');

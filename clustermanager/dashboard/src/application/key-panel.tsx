@@ -4,9 +4,11 @@ import { CollectionElements } from '../components/collection-elements.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from '../components/expiry-choice.js';
 import { TypeChoice } from '../components/key-entry.js';
+import { LockWarning } from '../components/lock-warning.js';
 import { Problem } from '../components/problem.js';
 import type { KeyContent } from '../documents.js';
 import { showBytes, showExpiry } from '../format.js';
+import { type ShownString, storeIfUnchanged } from '../store-value.js';
 import type { CollectionType } from '../value-types.js';
 import { IconButton, TypeBadge } from './parts.js';
 import { followInStore, pathOfKey, type Store, showName, storeName } from './store.js';
@@ -28,8 +30,13 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
   const [newType, setNewType] = useState<CollectionType | 'string'>('string');
   const [expiry, setExpiry] = useState<Expiry>();
   const changed = (): Promise<void> => read().then(onChanged);
-  const put = (action: string, body: object): Promise<void> =>
-    call('PUT', pathOfKey(store, name, action), body).then(changed);
+  const storeExpiry = (ttlMs: number | null): Promise<void> =>
+    call('PUT', pathOfKey(store, name, '/expiry'), { ttlMs }).then(changed);
+  const storeValue = async (value: string, shown: ShownString): Promise<KeyContent | undefined> => {
+    const isStored = await storeIfUnchanged(pathOfKey(store, name, '/cas'), shown, value, { keepExpiry: true });
+    await changed();
+    return isStored ? undefined : call<KeyContent>('GET', pathOfKey(store, name, '/content'));
+  };
   const isFound = content !== undefined && content.type !== 'none';
   const type = isFound ? content.type : newType;
   const onKeyDown = ({ key, target }: KeyboardEvent): void => {
@@ -46,6 +53,7 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
         <IconButton icon="close" label="Close the key" onClick={onClose} />
       </div>
       <Problem text={problem} />
+      {content?.isLock ? <LockWarning /> : null}
       {unfollowed === '' ? null : <p class="hint">Changes by others are not shown now. {unfollowed}</p>}
       {content === undefined ? null : isFound ? (
         <div class="tool-row key-facts">
@@ -66,7 +74,7 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
         </>
       )}
       {content === undefined ? null : type === 'string' ? (
-        <StringValue content={content} onStore={(value) => put('', { value, keepExpiry: true })} />
+        <StringValue content={content} onStore={storeValue} />
       ) : (
         <CollectionElements
           key={type}
@@ -82,10 +90,11 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
           action="Set expiry"
           tone="primary"
           isReady={expiry !== usualExpiry(content?.expiresAt)}
-          onConfirm={() => put('/expiry', { ttlMs: expiryFields(expiry).ttlMs ?? null })}
+          onConfirm={() => storeExpiry(expiryFields(expiry).ttlMs ?? null)}
           onClose={() => setExpiry(undefined)}
         >
           <ExpiryChoice expiresAt={content?.expiresAt} chosen={expiry} onChoose={setExpiry} />
+          {content?.isLock ? <LockWarning /> : null}
         </ConfirmDialog>
       )}
     </section>

@@ -2,6 +2,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiFailure, base64urlOf, call, withQuery } from '../api.js';
 import { byteTextOf } from '../byte-text.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { DeleteKey } from '../components/delete-key.js';
 import { DeletePrefix } from '../components/delete-prefix.js';
 import { Segments } from '../components/segments.js';
 import type { Application, Databases, KeyList, TreeLevel } from '../documents.js';
@@ -142,16 +143,16 @@ export function KeysTab(props: KeysTabProps) {
           onClose={endDeleting}
         />
       ) : (
-        <ConfirmDialog
+        <DeleteKey
           title="Delete this key?"
-          action="Delete"
+          contentPath={pathOfKey(store, deleting.name, '/content')}
           onConfirm={() => remove(deleting.name)}
           onClose={endDeleting}
         >
           <p class="why">
             <Subject store={store} name={deleting.name} />
           </p>
-        </ConfirmDialog>
+        </DeleteKey>
       )}
     </div>
   );

@@ -1,12 +1,14 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../api.js';
 import { byteTextOf, hexDump } from '../byte-text.js';
+import { EditConflict, storeLabel } from '../components/edit-conflict.js';
 import { JsonView } from '../components/json-view.js';
 import { Problem } from '../components/problem.js';
 import { Segments } from '../components/segments.js';
 import type { KeyContent } from '../documents.js';
 import { showText } from '../format.js';
 import { isJsonContainer } from '../json-lines.js';
+import type { ShownString } from '../store-value.js';
 
 type Format = 'JSON' | 'Text' | 'Hex';
 
@@ -14,7 +16,8 @@ const HEX_BYTES_MAX = 64 * 1024;
 
 interface StringValueProps {
   readonly content: KeyContent;
-  readonly onStore: (value: string) => Promise<void>;
+  /** Stores the value if the key still is as `shown`. Otherwise it returns what the key holds now. */
+  readonly onStore: (value: string, shown: ShownString) => Promise<KeyContent | undefined>;
 }
 
 /** A string as JSON, text or bytes, or its editor. An absent key has only the editor. */
@@ -84,19 +87,22 @@ function CopyButton({ text }: { readonly text: string }) {
 }
 
 function Editor({
-  content: { value, type: storedType },
+  content: { value },
   onStore,
   onEditing,
 }: StringValueProps & { readonly onEditing: (isEditing: boolean) => void }) {
+  /** What the key held when the edit began. */
   const [before] = useState(value);
+  const [held, setHeld] = useState<KeyContent>();
   const [text, setText] = useState(value ?? '');
   const [problem, setProblem] = useState('');
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => void (before !== undefined && field.current?.focus()), []);
   const submit = (event: Event): void => {
     event.preventDefault();
-    onStore(text).then(
-      () => onEditing(false),
+    setProblem('');
+    onStore(text, held ?? { value: before }).then(
+      (other) => (other === undefined ? onEditing(false) : setHeld(other)),
       (error: unknown) => setProblem(messageOf(error)),
     );
   };
@@ -115,11 +121,11 @@ function Editor({
         onInput={(event) => type(event.currentTarget.value)}
         onKeyDown={(event) => event.key === 'Enter' && (event.ctrlKey || event.metaKey) && submit(event)}
       />
-      {value === before || value === text ? null : (
+      {held !== undefined ? (
+        <EditConflict held={held} />
+      ) : value === before || value === text ? null : (
         <p class="warning" role="status">
-          {storedType === 'none'
-            ? 'The key has expired or was deleted. Store creates it again, without an expiry.'
-            : 'The key has changed since you began to edit it. Store overwrites that change.'}
+          The key has changed since you began to edit it.
         </p>
       )}
       {isJsonContainer(before ?? '') && !isJsonContainer(text) ? (
@@ -133,7 +139,7 @@ function Editor({
           </button>
         )}
         <button type="submit" class="primary">
-          Store
+          {storeLabel(held)}
         </button>
       </div>
     </form>

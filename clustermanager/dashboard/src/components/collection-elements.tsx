@@ -56,10 +56,11 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
     };
   }, [version, cursors]);
   const send = async (before: Element | undefined, after: object | undefined): Promise<void> => {
-    const edit = { type, before: before && identityOf(type, before), after };
+    const edit = { type, before: before && shownElement(type, before), after, ifUnchanged: true };
     const { applied } = await call<{ applied: boolean }>('POST', path, edit);
     await onChanged();
-    if (!applied) throw new Error('Nothing was changed: the list has another element in this place now.');
+    if (!applied)
+      throw new Error(`Nothing was changed: ${conflictText(before, after)}. Cancel shows what is there now.`);
   };
   const columns: Column<Element>[] = PARTS[type].map(([part, label]) => ({
     label,
@@ -206,9 +207,16 @@ function nameOf({ field, value }: Element): Bytes {
   return field ?? value;
 }
 
-function identityOf(type: CollectionType, element: Element): object {
-  const { value, valueBase64 } = nameOf(element);
-  return { [type === 'hash' || type === 'stream' ? 'field' : 'value']: { value, valueBase64 }, index: element.index };
+/** The element as the node must still find it. A value that is shown only in part cannot be compared. */
+function shownElement(type: CollectionType, { field, value, score, index }: Element): object {
+  const bytesOf = ({ value: text, valueBase64 }: Bytes): object => ({ value: text, valueBase64 });
+  const isCompared = type !== 'stream' && value.cut !== true;
+  return { field: field && bytesOf(field), value: isCompared ? bytesOf(value) : undefined, score, index };
+}
+
+function conflictText(before: Element | undefined, after: object | undefined): string {
+  if (before === undefined) return 'there is such an element already';
+  return `the element has changed since it was shown${after === undefined ? '' : ', or another one has its new name'}`;
 }
 
 /** A text field would alter bytes that are no text, and carriage returns. */

@@ -6,6 +6,7 @@ import { showNumberOf, showText } from '../format.js';
 import type { KeyFilter } from '../route.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { DatabaseLabel } from './database-label.js';
+import { LockWarning } from './lock-warning.js';
 import { Problem } from './problem.js';
 
 interface DeletePrefixProps {
@@ -22,6 +23,7 @@ export function DeletePrefix({ filter, application, subject, onClose }: DeletePr
   const { prefix, isBase64url, database } = filter;
   const [counted, setCounted] = useState(0);
   const [isCounted, setIsCounted] = useState(false);
+  const [hasLocks, setHasLocks] = useState(false);
   const [deleted, setDeleted] = useState<number>();
   const [problem, setProblem] = useState('');
   const isClosed = useRef(false);
@@ -34,6 +36,7 @@ export function DeletePrefix({ filter, application, subject, onClose }: DeletePr
         method,
         withQuery(prefixPath(prefix, isBase64url), { application, database, cursor }),
       );
+      if (step.hasLocks) setHasLocks(true);
       keys += step.keys;
       cursor = step.cursor;
     }
@@ -65,6 +68,7 @@ export function DeletePrefix({ filter, application, subject, onClose }: DeletePr
           </>
         )}
       </p>
+      {hasLocks ? <LockWarning subject="A held lock is among them." /> : null}
       <p role="status">
         {deleted !== undefined
           ? `Deleted ${deleted.toLocaleString('en')} of ${keys}. Cancel keeps the rest.`

@@ -1,14 +1,17 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, keyPath, messageOf, withQuery } from '../api.js';
-import type { Comparison, Explanation } from '../documents.js';
+import type { Explanation } from '../documents.js';
 import { followKey } from '../follow-key.js';
 import { showText } from '../format.js';
+import { storeIfUnchanged } from '../store-value.js';
 import type { CollectionType } from '../value-types.js';
 import { TYPE_NAMES } from '../value-types.js';
 import { COLLECTION_TYPES, CollectionElements } from './collection-elements.js';
-import { ConfirmDialog } from './confirm-dialog.js';
+import { DeleteKey } from './delete-key.js';
+import { EditConflict, storeLabel } from './edit-conflict.js';
 import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from './expiry-choice.js';
 import { KeyReplicas } from './key-replicas.js';
+import { LockWarning } from './lock-warning.js';
 import { Problem } from './problem.js';
 
 export interface KeyEntryProps {
@@ -30,6 +33,8 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
   /** Why changes are not being followed; empty while they are. */
   const [unfollowed, setUnfollowed] = useState('');
   const [isOutdated, setIsOutdated] = useState(false);
+  /** What the last Store has found instead of the shown value. */
+  const [held, setHeld] = useState<Explanation>();
   /** What an absent key is to become. */
   const [newType, setNewType] = useState<CollectionType | 'string'>('string');
   const isEdited = useRef(false);
@@ -49,13 +54,14 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
     shown.current = explanation;
     isEdited.current = false;
     setIsOutdated(false);
+    setHeld(undefined);
     setFound(explanation);
     setValue(explanation.value ?? '');
     setExpiry(usualExpiry(explanation.expiresAt));
   };
   const look = async (): Promise<void> => show(await call<Explanation>('GET', path()));
   useEffect(() => void run(look), [asked]);
-  // During an edit, keep the typed text and the version that "Store if unchanged" compares with.
+  // During an edit, keep the typed text and the value that Store compares with.
   const onChange = async (): Promise<void> => {
     try {
       const now = await call<Explanation>('GET', path());
@@ -72,19 +78,12 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
   };
   const store = (): Promise<void> =>
     run(async () => {
-      await call('PUT', path(), { value, ...expiryFields(expiry) });
+      const isStored = await storeIfUnchanged(path('/cas'), found ?? {}, value, expiryFields(expiry));
       await look();
-    });
-  const compare = (): Promise<void> =>
-    run(async () => {
-      const expected = found?.found === true ? { value: found.value } : null;
-      const change = { expected, next: { value }, ...expiryFields(expiry) };
-      const { applied, actual } = await call<Comparison>('POST', path('/cas'), change);
-      await look();
-      if (applied) return;
+      if (isStored) return;
       edit(setValue, value);
-      const held = actual?.value === undefined ? `base64: ${actual?.valueBase64}` : JSON.stringify(actual.value);
-      setProblem(`Not stored: the key ${actual === null ? 'has no value' : `holds ${held}`} now.`);
+      setExpiry(expiry);
+      setHeld(shown.current);
     });
   const remove = async (): Promise<void> => {
     await call('DELETE', path());
@@ -134,6 +133,8 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
               )}
             </>
           )}
+          {found.isLock ? <LockWarning /> : null}
+          {held === undefined ? null : <EditConflict held={held} />}
           {isOutdated ? (
             <p class="hint" role="status">
               The key has changed since you began to edit it. Explain shows what it holds now.
@@ -154,19 +155,9 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
                 Set expiry
               </button>
             ) : (
-              <>
-                <button
-                  type="button"
-                  disabled={!isEditable}
-                  title="Compare and set: stores it if the key still is as shown here; rounds of consensus decide"
-                  onClick={compare}
-                >
-                  Store if unchanged
-                </button>
-                <button type="button" disabled={!isEditable} onClick={store}>
-                  Store
-                </button>
-              </>
+              <button type="button" disabled={!isEditable} onClick={store}>
+                {storeLabel(held)}
+              </button>
             )}
           </div>
           <p class="why">{found.why}</p>
@@ -174,14 +165,14 @@ export function KeyEntry({ name, isBase64url, database, asked }: KeyEntryProps) 
         </>
       )}
       {isDeleting ? (
-        <ConfirmDialog
+        <DeleteKey
           title={`Delete ${showText(name)}?`}
-          action="Delete"
+          contentPath={path('/content')}
           onConfirm={remove}
           onClose={() => setIsDeleting(false)}
         >
           <p>It is deleted on all of its replicas.</p>
-        </ConfirmDialog>
+        </DeleteKey>
       ) : null}
     </>
   );

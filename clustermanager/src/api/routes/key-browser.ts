@@ -1,5 +1,6 @@
 import type { z } from '@hono/zod-openapi';
 import {
+  clusterLocks,
   deleteKeys,
   describeKeys,
   type EditedElement,
@@ -10,7 +11,7 @@ import {
   runOnKey,
 } from '@memdb/client/tools';
 import { Owners } from '../../cluster/owners.js';
-import { type ShownValue, showValue } from '../../cluster/shown-value.js';
+import { markLock, type ShownValue, showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
 import { KEY_LISTING_TIME_MS_MAX, VALUE_BYTES_MAX } from '../../limits.js';
 import {
@@ -33,6 +34,7 @@ import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { type AskedPlace, auditPlace, placeOf, prefixOf, showName } from '../key-place.js';
 import { jsonBody, noBody, responses, route } from '../route-parts.js';
+import { REPORT_TIMEOUT } from './inspection.js';
 import { valueBytes } from './keys.js';
 
 const KEYS_PER_PAGE = 100;
@@ -94,7 +96,7 @@ const editElementRoute = route({
   operationId: 'editElement',
   summary: 'Adds, replaces or removes one element of a collection',
   request: { ...change, body: jsonBody(elementEditSchema) },
-  responses: responses(appliedSchema, 'not applied: the list no longer has that element at that index'),
+  responses: responses(appliedSchema, 'not applied: the list has another element at that index, or see ifUnchanged'),
 });
 
 const setExpiryRoute = route({
@@ -125,7 +127,9 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     if (facts.type !== 'string') return request.json(facts, 200);
     const value = await dataLink(context).open.database(place.database).getBytes(place.name);
     return request.json(
-      value === undefined ? absent : { ...facts, ...showValue(value, value.length, VALUE_BYTES_MAX) },
+      value === undefined
+        ? absent
+        : { ...facts, ...showValue(value, value.length, VALUE_BYTES_MAX), ...markLock(value) },
       200,
     );
   });
@@ -133,7 +137,10 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const query = request.req.valid('query');
     const { database, name: prefix } = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX };
-    return request.json(await walkKeys(context, { database, prefix }, step), 200);
+    const counted = await walkKeys(context, { database, prefix }, step);
+    if (database !== 0 || query.cursor !== undefined) return request.json(counted, 200);
+    const { locks } = await clusterLocks(context.link.open, prefix, REPORT_TIMEOUT);
+    return request.json({ ...counted, ...(locks.length > 0 && { hasLocks: true as const }) }, 200);
   });
   api.openapi(deletePrefixRoute, async (request) => {
     const query = request.req.valid('query');
@@ -163,8 +170,8 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   });
   api.openapi(editElementRoute, async (request) => {
     const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
-    const { type, before, after } = request.req.valid('json');
-    const edit = { type, before: elementOf(before), after: elementOf(after) };
+    const { type, before, after, ifUnchanged } = request.req.valid('json');
+    const edit = { type, before: elementOf(before), after: elementOf(after), ifUnchanged };
     const act = async (): Promise<object> => ({ applied: await editElement(dataLink(context).open, place, edit) });
     return (await runAction(request, context, { name: 'edit element', fields: auditPlace(place), act })) as never;
   });
