@@ -2,7 +2,10 @@ import { decodeTopology, formatOf, formatUuid, viewOf, type WireTopology } from 
 import { EPOCH_META } from '../cluster/epochs/epoch-roles.js';
 import { ownersAmong } from '../model/database-names.js';
 import { type Disk, DiskError } from '../ports/disk.js';
+import { endNoteReason, readEndNote } from '../storage/log/end-note.js';
+import type { DurablePosition } from '../storage/log/log-writer.js';
 import {
+  decodeManifest,
   EMPTY_MANIFEST,
   MANIFEST_PATH,
   type ManifestSegment,
@@ -130,6 +133,7 @@ class LogSalvager {
       this.damage.push(`${directory}/${path}: ${what}`);
       this.damaged.add(uuid);
     };
+    let unreachedEnd = notedEndOf(disk);
     for (const { path, content, isTrimmed } of readLogSegments(disk, noteDamage)) {
       const { header } = verifySegment(content, isTrimmed);
       for (const { offset, records } of header === undefined ? [] : overwriteDamagedRecords(content, header)) {
@@ -138,6 +142,11 @@ class LogSalvager {
       const report = verifySegment(content, isTrimmed);
       if (report.problem?.kind === 'damage') {
         noteDamage(path, `all from byte ${report.problem.offset} on is lost: ${report.problem.reason}`);
+      }
+      if (unreachedEnd !== undefined && path === segmentPath(unreachedEnd.segment)) {
+        if (report.problem?.kind !== 'damage' && report.bytes < unreachedEnd.offset)
+          noteDamage(path, `all from byte ${report.bytes} on is lost: ${endNoteReason(unreachedEnd)}`);
+        unreachedEnd = undefined;
       }
       if (report.header === undefined || report.records === 0) continue;
       this.#trackNewestTopology(directory, content);
@@ -155,6 +164,8 @@ class LogSalvager {
       this.bytes += report.bytes;
       this.#options.onProgress(this.bytes);
     }
+    if (unreachedEnd !== undefined)
+      noteDamage(segmentPath(unreachedEnd.segment), `all of it is lost: ${endNoteReason(unreachedEnd)}`);
     target.syncDirectory(nodeDirectory(uuid));
     // A restore needs the order of the log, which differs from file order if the log's manifest was damaged.
     const segments = taken.sort((left, right) => left.firstLsn - right.firstLsn).map(({ segment }) => segment);
@@ -222,6 +233,13 @@ function listLogSegments(disk: Disk, noteDamage: DamageCallback): Pick<ManifestS
     const compressed = names.map(compressedIdOf).filter((id) => id !== undefined);
     return [...plain.map((id) => ({ id, ...whole })), ...compressed.map((id) => ({ id, ...whole, compressed: true }))];
   }
+}
+
+/** The end of the chain at the last clean stop, if that is known. */
+function notedEndOf(disk: Disk): DurablePosition | undefined {
+  const manifest = disk.exists(MANIFEST_PATH) ? decodeManifest(disk.read(MANIFEST_PATH)) : undefined;
+  const end = manifest && readEndNote(disk, manifest);
+  return end === 'damaged' ? undefined : end;
 }
 
 function nodeNumberOfUuid({ nodes, removed }: WireTopology, uuid: string): number {

@@ -1,7 +1,9 @@
 /** Signal handling and health endpoints of `memdb server`, shared by a single node and a supervisor. */
 
 import type { Address } from '../config/address.js';
+import { logLongWaits } from '../node/start-waits.js';
 import { type HealthCallbacks, HttpHealth } from '../platform/network/http-health.js';
+import { SystemTimers } from '../platform/process/system-time.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import { reportUnexpected, stackOf } from '../requests/error-boundary.js';
 import { type StopCause, StopRequest } from '../terminal/stop-request.js';
@@ -32,8 +34,14 @@ export async function serveHealth(
 ): Promise<HttpHealth> {
   const report = (error: unknown): void => reportUnexpected(telemetry, 'health', stackOf(error));
   const http = new HttpHealth(health, report, tls?.acceptsPlain === false ? tls.credentials : undefined);
-  await http.listen(address).catch((error: unknown) => {
+  const wait = `waiting for ${address.host}, the host name in node.http, to resolve`;
+  const stopLogging = logLongWaits(new SystemTimers(), telemetry, () => wait);
+  try {
+    await http.listen(address);
+  } catch (error) {
     throw listenError(address, flag, error);
-  });
+  } finally {
+    stopLogging();
+  }
   return http;
 }

@@ -225,6 +225,11 @@ export class ServerProcess {
       this.#tls && new CertificateWatch(this.#tls.credentials, this.#tls.files, io, this.#telemetry);
     for (const fault of await faultsOfNodeCertificate(this.#config, this.#tls, io)) this.#warn('config-warning', fault);
     await this.#listenHttp();
+    if (this.#disk !== undefined) {
+      this.#telemetry.log('info', 'log-reading', { message: 'reading the log; the node answers nothing meanwhile' });
+      // Reading blocks the event loop, for longer the more data there is.
+      this.#telemetry.flush();
+    }
     try {
       await new Promise<void>((resolve, reject) => {
         this.#node.start((error) => (error === undefined ? resolve() : reject(error)));

@@ -33,11 +33,13 @@ import { estimateClusterKeyspace, type KeyCounts } from './key-counts.js';
 import { KeyRotation } from './key-rotation.js';
 import { ListenFailure } from './listen-failure.js';
 import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from './options.js';
+import { readinessProblem } from './readiness.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { SelfChecks } from './self-checks.js';
 import { MOVE_AWAY_MS, Sentinel } from './sentinel.js';
 import { makeServer, type ServingComponents } from './serving.js';
+import { logLongWaits } from './start-waits.js';
 import { nodeStatus, registerGauges } from './status.js';
 import { whenStorageIsReady } from './storage-ready.js';
 
@@ -78,6 +80,7 @@ export class Node {
   #memberNumber = 0;
   #address: Address;
   #cancelDrain: (() => void) | undefined;
+  #stopLoggingWaits: (() => void) | undefined;
   /**
    * Callbacks of all pending `stop` calls. None runs before everything is closed, since any of them may exit the
    * process.
@@ -203,7 +206,18 @@ export class Node {
     }
     this.#phase = 'running';
     const isRunning = (): boolean => this.#phase === 'running';
-    whenStorageIsReady(this.#requireRecoveredComponents(), this.#options.timers, isRunning, () => this.#listen(done));
+    const { timers, telemetry } = this.#options;
+    let startWait: string | undefined = 'waiting for the disk to prepare and sync a file of the log';
+    whenStorageIsReady(this.#requireRecoveredComponents(), timers, isRunning, () => {
+      startWait = 'waiting for the host names in node.listen and [redis] to resolve';
+      this.#listen((error) => {
+        startWait = undefined;
+        done(error);
+      });
+    });
+    this.#stopLoggingWaits = logLongWaits(timers, telemetry, () =>
+      isRunning() ? (startWait ?? readinessProblem(this)) : undefined,
+    );
     this.#turn.wake();
   }
 
@@ -268,6 +282,7 @@ export class Node {
     const stopping = [done];
     this.#pendingStopCallbacks = stopping;
     this.#cancelDrain?.();
+    this.#stopLoggingWaits?.();
     this.#servingComponents?.broker.gate.open();
     this.#clusterComponents?.replication.saveCursors();
     this.#flushNetworkAndDiskOutput();

@@ -33,7 +33,7 @@ import { SegmentSizes } from './log/segment-sizes.js';
 import { PartitionVersions } from './partition-versions.js';
 import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from './peer-record-appender.js';
 import { RecordAppender } from './record-appender.js';
-import { closeLogFiles, makeLogFiles } from './recovery/make-log-files.js';
+import { makeLogFiles } from './recovery/make-log-files.js';
 import { openLog } from './recovery/open-log.js';
 import type { RecoveredLog } from './recovery/recovery.js';
 import { Scrub } from './scrub/scrub.js';
@@ -128,7 +128,7 @@ export class Store {
     this.#announcedLsn = recovered.lastLsn;
     this.#committedLsn = recovered.lastLsn;
     const leastBytes = options.disk === undefined ? 0 : options.fileBytesMin;
-    const sizes = new SegmentSizes(options.segmentBytes, () => this.#directory.segments.liveBytes, leastBytes);
+    const sizes = new SegmentSizes(options.segmentBytes, this.#directory.segments, leastBytes);
     this.#files = this.#createLogFiles(recovered, sizes);
     this.#log = new ActiveLog({
       ...recovered,
@@ -575,7 +575,7 @@ export class Store {
       return;
     }
     this.#log.rollOverIfFileOutgrown();
-    closeLogFiles(files, this.#log.active, done);
+    files.close(done);
   }
 
   #createLogFiles(recovered: RecoveredLog, sizes: SegmentSizes): LogFiles | undefined {

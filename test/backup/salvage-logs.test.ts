@@ -4,6 +4,7 @@ import { salvageLogs } from '../../src/backup/salvage-logs.js';
 import { salvageShortfalls } from '../../src/backup/salvaged-text.js';
 import { EPOCH_META } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
+import { segmentPath } from '../../src/storage/log/segment-header.js';
 import { IDENTITY_FILE } from '../../src/storage/recovery/identity-file.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 import { restoreSingle } from './single-backup.js';
@@ -51,6 +52,13 @@ test('salvage saves a compacted and compressed log completely, and reports no da
   const salvaged = { missing: [], partitions: 16, behind: 12, lost: 4, damaged: 0 };
   const { shortfalls } = await restoreSingle({ ...restore, ...bounds, manifest: { ...manifest, salvaged } });
   t.regex(shortfalls.join(), /no replica of 4 of the 16 partitions/);
+
+  const lastPath = segmentPath(world.store.appended.segment.id);
+  const whole = disk.read(lastPath);
+  disk.replace(lastPath, whole.slice().fill(0, world.store.appended.offset));
+  const ofEnd = salvageLogs({ ...options, disk: world.world.createPorts('end').disk, onProgress: () => {} });
+  t.regex(ofEnd.damage.join(), /^data\/log\/\w+\.seg: all from byte \d+ on is lost: at the last clean stop/);
+  disk.replace(lastPath, whole);
 
   const path = `${world.image.paths().find((one) => one.endsWith('.lz4'))}`;
   disk.replace(path, disk.read(path).fill(0xff, 5000, 6000));

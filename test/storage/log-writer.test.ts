@@ -1,6 +1,7 @@
 import test from 'ava';
 import { RecordKind } from '../../src/model/record.js';
 import { DiskError } from '../../src/ports/disk.js';
+import { END_NOTE_PATH } from '../../src/storage/log/end-note.js';
 import { EMPTY_MANIFEST, encodeManifest, MANIFEST_PATH } from '../../src/storage/log/manifest.js';
 import { StorageError } from '../../src/storage/log/storage-error.js';
 import { SimFile } from '../harness/simulator/world/sim-file.js';
@@ -174,7 +175,7 @@ test('opening a data directory that lacks its manifest or a log file fails with 
   world.close();
   const whole = world.image.backup();
   const paths = world.image.paths();
-  const used = paths.filter((path) => (world.image.file(path)?.content()[0] ?? 0) !== 0);
+  const used = paths.filter((path) => path !== END_NOTE_PATH && (world.image.file(path)?.content()[0] ?? 0) !== 0);
   t.true(used.length > 4);
   for (const path of used) {
     world.image.remove(path);

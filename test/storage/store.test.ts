@@ -149,7 +149,7 @@ test('after a clean stop the log keeps appending to the same file, so restarts a
   t.is(world.store.lastLsn, 20);
   for (let key = 0; key < 20; key++) t.is(world.get(`key ${key}`), 'x');
   world.run();
-  t.true(world.image.paths().length <= 4, world.image.paths().join(' '));
+  t.true(world.image.paths().length <= 5, world.image.paths().join(' '));
 });
 
 test('repeated crashes and recoveries do not accumulate log files', (t) => {

@@ -1,3 +1,4 @@
+import { basename, dirname, join } from 'node:path';
 import { collectionTypeName, viewOf } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { INCOMPLETE_FILE } from '../../backup/backup-manifest.js';
@@ -9,6 +10,8 @@ import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from 
 import { isCompressedImage } from '../../platform/disk/compressed-image.js';
 import { expandFile } from '../../platform/disk/expand-file.js';
 import { DiskError } from '../../ports/disk.js';
+import { decodeEndNote, END_NOTE_NAME, endNoteReason } from '../../storage/log/end-note.js';
+import { segmentIdOf } from '../../storage/log/segment-header.js';
 import {
   type DescribedRecord,
   dumpSegment,
@@ -35,7 +38,7 @@ export function registerLogCommand(program: Command, context: CliContext): void 
         return;
       }
       const { bytes, compressed } = readSegment(file, context);
-      const report = verifySegment(bytes, compressed);
+      const report = withEndNote(verifySegment(bytes, compressed), file, context);
       context.report.result(verifyReportJson(file, report), `${verifyReportText(file, report)}\n`);
       setExitCodeIfDamaged(report, context);
     });
@@ -45,7 +48,7 @@ export function registerLogCommand(program: Command, context: CliContext): void 
     .argument('<file>')
     .action((file: string) => {
       const { bytes, compressed } = readSegment(file, context);
-      const report = verifySegment(bytes, compressed);
+      const report = withEndNote(verifySegment(bytes, compressed), file, context);
       const records = [...dumpSegment(bytes)];
       const lines = records.map(recordLine);
       if (report.problem !== undefined) lines.push(problemText(file, report));
@@ -111,6 +114,15 @@ function readSegment(file: string, context: CliContext): { readonly bytes: Uint8
     if (!(error instanceof DiskError)) throw error;
     throw new CliError(error.kind === 'damaged' ? 'damaged' : 'no-codec', ExitCode.failed, error.message, error);
   }
+}
+
+/** A file in a node's log is damaged too if its records end earlier than the note beside it says. */
+function withEndNote(report: SegmentReport, file: string, context: CliContext): SegmentReport {
+  const note = context.io.readFileIfExists(join(dirname(file), END_NOTE_NAME));
+  const end = note && decodeEndNote(note);
+  if (end === undefined || end.segment !== segmentIdOf(basename(file))) return report;
+  if (report.problem?.kind === 'damage' || report.bytes >= end.offset) return report;
+  return { ...report, problem: { kind: 'damage', offset: report.bytes, reason: endNoteReason(end) } };
 }
 
 function setExitCodeIfDamaged(report: SegmentReport, context: CliContext): void {

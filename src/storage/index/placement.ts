@@ -1,4 +1,6 @@
 import { viewOf } from '@memdb/protocol';
+import type { ManifestIndexSettings } from '../log/manifest.js';
+import type { MetaRecords } from './meta-records.js';
 
 /** How keys are divided into partitions. It is chosen once, when the cluster is bootstrapped. */
 export interface Placement {
@@ -24,4 +26,17 @@ export function decodePlacement(bytes: Uint8Array | undefined): Placement | unde
   if (bytes === undefined || bytes.length !== PLACEMENT_BYTES) return undefined;
   const view = viewOf(bytes);
   return { partitions: view.getUint32(0, true), hashSeed: view.getUint32(4, true) };
+}
+
+export function indexSettingsForManifest(directory: {
+  readonly metas: Pick<MetaRecords, 'value'>;
+  readonly keys: number;
+  readonly tombstones: number;
+}): ManifestIndexSettings {
+  const placement = decodePlacement(directory.metas.value(PLACEMENT_META));
+  return {
+    partitions: placement?.partitions ?? 0,
+    hashSeed: placement?.hashSeed ?? 0,
+    keysHint: directory.keys + directory.tombstones,
+  };
 }

@@ -18,6 +18,8 @@ import { StorageError } from './storage-error.js';
 
 /** The objects that manage the log's files. Absent with durability `none`. */
 export interface LogFiles {
+  /** Writes and syncs what is left, closes everything, then calls `done`. */
+  readonly close: (done: (error?: Error) => void) => void;
   readonly supply: SegmentFilePreallocator;
   readonly writer: LogWriter;
   readonly sealed: SealedFiles;
@@ -64,12 +66,12 @@ export class ActiveLog {
   onSealed: (segment: Segment) => void = () => {};
 
   constructor(options: ActiveLogOptions) {
-    const { segments, files, pool, sizes, lastLsn, previous, continued } = options;
+    const { segments, files, pool, lastLsn, previous, continued } = options;
     this.#options = options;
     this.#segments = segments;
     this.#files = files;
     this.#pool = pool;
-    this.recordBytesMax = Math.min(RECORD_BYTES_MAX, largestRecordBytesFor(sizes.bytesMax));
+    this.recordBytesMax = Math.min(RECORD_BYTES_MAX, largestRecordBytesFor(segments.segmentBytesMax));
     this.#nextId = previous.id + 1;
     this.lastLsn = lastLsn;
     for (const segment of segments.ordered) {
@@ -123,7 +125,7 @@ export class ActiveLog {
   get hasOnlyReplicationReserveLeft(): boolean {
     if (this.#files === undefined) return false;
     const { supply, writer } = this.#files;
-    return !supply.full && !writer.full && this.freeBytes + supply.count * supply.nextBytes < supply.reservedBytes;
+    return !supply.full && !writer.full && this.freeBytes + supply.readyBytes < supply.reservedBytes;
   }
 
   /** Whether a peer's records of `bytes` in total, of which the largest has `largest` bytes, can be appended. */

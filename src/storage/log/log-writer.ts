@@ -77,6 +77,8 @@ export class LogWriter {
   /** Whether the last write failed because the disk was full. Its batch is kept and retried. */
   full = false;
   lastBatchBytes = 0;
+  /** Where the records end, once `close` has made them durable. Undefined if this run has written none. */
+  closedAt: DurablePosition | undefined;
 
   constructor(options: StoreOptions, events: LogWriterEvents, lastLsn: number, proven: DurablePosition) {
     this.#options = options;
@@ -165,6 +167,7 @@ export class LogWriter {
         this.flush();
       } else if (this.#needsClosingHeader && !proving) {
         proving = true;
+        this.closedAt = this.#knownDurablePosition;
         this.openBatch(active);
         this.flush();
       } else {

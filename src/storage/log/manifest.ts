@@ -1,6 +1,7 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import type { Disk } from '../../ports/disk.js';
+import type { Segment } from './segment.js';
 import { LOG_DIRECTORY } from './segment-header.js';
 import { StorageError } from './storage-error.js';
 
@@ -23,6 +24,10 @@ export interface ManifestSegment {
   readonly end: number;
   /** Whether the segment's file is compressed. */
   readonly compressed: boolean;
+}
+
+export function manifestEntryOf({ id, generation, firstLsn, tail, compressed }: Segment): ManifestSegment {
+  return { id, generation, firstLsn, end: tail, compressed };
 }
 
 /**

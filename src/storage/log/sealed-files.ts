@@ -9,6 +9,7 @@ import {
   type Manifest,
   type ManifestIndexSettings,
   type ManifestSegment,
+  manifestEntryOf,
 } from './manifest.js';
 import type { Segment } from './segment.js';
 import {
@@ -257,8 +258,7 @@ export class SealedFiles {
         break;
       }
       if (validFromLsn > syncedLsn || droppedAtLsn <= syncedLsn) continue;
-      const { id, generation, firstLsn, tail } = segment;
-      segments.push({ id, generation, firstLsn, end: tail, compressed });
+      segments.push({ ...manifestEntryOf(segment), compressed });
     }
     return {
       ...this.#options.placement(),

@@ -1,6 +1,6 @@
 import { BATCH_HEADER_BYTES } from './batch-header.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
-import { maxSegmentCountFor } from './segment-table.js';
+import type { SegmentTable } from './segment-table.js';
 
 /**
  * Log space reserved for meta records (node-local metadata), so that they can still be written on a full disk. Enough
@@ -30,39 +30,45 @@ const SEGMENT_BYTES_MIN: number = 512 * 1024;
  * when it is written (`ActiveLog`).
  */
 export class SegmentSizes {
-  /** Largest segment size. It and `bytesMin` are powers of two. */
+  /** The configured size. It and `bytesMin` are powers of two. */
   readonly bytesMax: number;
   readonly bytesMin: number;
-  readonly #liveBytes: () => number;
+  readonly #table: SegmentTable;
   readonly #segmentsPerLive: number;
 
   /** Creates the sizing policy. `leastBytes` is a lower bound on the segment size, and must be a power of two. */
-  constructor(bytesMax: number, liveBytes: () => number, leastBytes = 0) {
+  constructor(bytesMax: number, table: SegmentTable, leastBytes = 0) {
     this.bytesMax = bytesMax;
-    const slots = maxSegmentCountFor(bytesMax);
-    this.bytesMin = Math.max(leastBytes, segmentBytesMin(bytesMax, 0), bytesMax / slots);
-    this.#liveBytes = liveBytes;
-    this.#segmentsPerLive = Math.min(LIVE_DATA_SEGMENT_COUNT_TARGET, slots / TABLE_SLOTS_PER_LIVE_SEGMENT);
+    const { slotsMax } = table;
+    this.bytesMin = Math.max(leastBytes, segmentBytesMin(bytesMax, 0), bytesMax / slotsMax);
+    this.#table = table;
+    this.#segmentsPerLive = Math.min(LIVE_DATA_SEGMENT_COUNT_TARGET, slotsMax / TABLE_SLOTS_PER_LIVE_SEGMENT);
   }
 
-  /** Size of the next segment, given the current live data. */
+  /**
+   * Size of the next segment, given the current live data. Larger segments from an earlier setting leave the table
+   * fewer slots. The size then exceeds `bytesMax` if the slots would run out otherwise.
+   */
   get bytes(): number {
+    const { liveBytes, segmentBytesMax, slotsMax } = this.#table;
     let bytes = this.bytesMin;
-    while (bytes < this.bytesMax && bytes * 2 * this.#segmentsPerLive <= this.#liveBytes()) bytes *= 2;
+    while (bytes < this.bytesMax && bytes * 2 * this.#segmentsPerLive <= liveBytes) bytes *= 2;
+    while (bytes < segmentBytesMax && (bytes * 2 * slotsMax) / TABLE_SLOTS_PER_LIVE_SEGMENT <= liveBytes) bytes *= 2;
     return bytes;
   }
 
   /** Size of the next segment, enlarged if necessary to hold a record of `recordBytes`. */
   bytesToFitRecord(recordBytes: number): number {
-    return Math.max(this.bytes, segmentBytesMin(this.bytesMax, recordBytes));
+    return this.segmentBytesForExistingFile(this.bytes, recordBytes);
   }
 
   /**
    * Size of a segment whose preallocated file has `fileBytes`. Larger than the file only if a record of `recordBytes`
-   * does not fit.
+   * does not fit. It exceeds `bytesMax` only for a record as long as those that an earlier setting has allowed.
    */
   segmentBytesForExistingFile(fileBytes: number, recordBytes: number): number {
-    return Math.max(fileBytes, segmentBytesMin(this.bytesMax, recordBytes));
+    const fits = recordBytes <= largestRecordBytesFor(this.bytesMax);
+    return Math.max(fileBytes, segmentBytesMin(fits ? this.bytesMax : this.#table.segmentBytesMax, recordBytes));
   }
 }
 

@@ -27,7 +27,7 @@ export interface SegmentFilePreallocatorOptions {
   readonly prepared: PreparedFile[];
   /**
    * Whether compaction will soon free files for reuse. If so, no new file is created while at least half of the wanted
-   * number are ready.
+   * space is ready.
    */
   readonly expectsSpare: () => boolean;
   readonly onReady: () => void;
@@ -80,6 +80,8 @@ export class SegmentFilePreallocator {
   #onIdle: (() => void) | undefined;
   readonly #made: Counter;
   readonly #recycled: Counter;
+  /** Total size of the preallocated files. Their sizes differ, since data and settings change. */
+  readyBytes: number;
   /** Whether the last attempt to preallocate a file failed because the disk was full. */
   full = false;
   /** Called each time that preallocating a file fails because the disk is full. */
@@ -88,6 +90,7 @@ export class SegmentFilePreallocator {
   constructor(options: SegmentFilePreallocatorOptions) {
     this.#options = options;
     this.#ready = options.prepared;
+    this.readyBytes = options.prepared.reduce((sum, { bytes }) => sum + bytes, 0);
     this.#nextId = options.nextId;
     this.reservedBytes =
       Math.min(PREALLOCATED_BYTES_MIN, PREALLOCATED_FILES_MIN * options.sizes.bytesMax) / REPLICATION_RESERVE_DIVISOR;
@@ -114,7 +117,7 @@ export class SegmentFilePreallocator {
 
   /** Total size of the preallocated files and of the released files kept for reuse. */
   get bytes(): number {
-    return [...this.#ready, ...this.#spare].reduce((sum, { bytes }) => sum + bytes, 0);
+    return this.#spare.reduce((sum, { bytes }) => sum + bytes, this.readyBytes);
   }
 
   /** Whether the disk has space for files to grow by `bytes`. */
@@ -125,7 +128,7 @@ export class SegmentFilePreallocator {
   /** Whether a released segment's file of this size is worth keeping for reuse. */
   wantsFileForReuse(bytes: number): boolean {
     if (this.#closed || bytes !== this.#options.sizes.bytes) return false;
-    return this.#ready.length + this.#spare.length < this.#wantedReadyFileCount() + SPARE_FILES_MAX;
+    return this.bytes < this.#wantedReadyBytes() + SPARE_FILES_MAX * bytes;
   }
 
   /** Takes over a released segment's file, which no manifest lists. Call `refill` afterwards. */
@@ -139,23 +142,27 @@ export class SegmentFilePreallocator {
 
   /** Removes and returns the oldest preallocated file; undefined if none is ready. Call `refill` afterwards. */
   take(): PreparedFile | undefined {
-    return this.#ready.shift();
+    const prepared = this.#ready.shift();
+    this.readyBytes -= prepared?.bytes ?? 0;
+    return prepared;
   }
 
   /** Bytes of preallocated space reserved for records from other nodes. Client writes may not use them. */
   readonly reservedBytes: number;
 
-  #wantedReadyFileCount(): number {
+  #wantedReadyBytes(): number {
     return Math.max(
-      PREALLOCATED_FILES_MIN,
-      Math.ceil((this.reservedBytes * REPLICATION_RESERVE_DIVISOR) / this.#options.sizes.bytes),
+      PREALLOCATED_FILES_MIN * this.#options.sizes.bytes,
+      this.reservedBytes * REPLICATION_RESERVE_DIVISOR,
     );
   }
 
-  /** Prepares another file if too few are ready. */
+  /** Prepares another file if too little space is ready. */
   refill(): void {
-    if (this.#preparing || this.#closed || this.#ready.length >= this.#wantedReadyFileCount()) return;
-    const urgent = this.#ready.length < this.#wantedReadyFileCount() / 2;
+    if (this.#preparing || this.#closed) return;
+    const wantedBytes = this.#wantedReadyBytes();
+    if (this.readyBytes >= wantedBytes && this.#ready.length >= PREALLOCATED_FILES_MIN) return;
+    const urgent = this.readyBytes < wantedBytes / 2;
     if (!urgent && this.#spare.length === 0 && this.#options.expectsSpare()) return;
     this.#preparing = true;
     this.#prepareNextFile();
@@ -170,6 +177,7 @@ export class SegmentFilePreallocator {
     if (this.#retryTimer !== undefined) this.#options.timers.stop(this.#retryTimer);
     for (const { file } of this.#ready) file.close();
     this.#ready.length = 0;
+    this.readyBytes = 0;
     if (this.#runningDiskOperations > 0) this.#onIdle = done;
     else done();
   }
@@ -225,6 +233,7 @@ export class SegmentFilePreallocator {
       return;
     }
     this.#ready.push({ id, file, bytes });
+    this.readyBytes += bytes;
     this.#nextId = id + 1;
     this.#pendingBytes = undefined;
     this.#preparing = false;

@@ -48,6 +48,11 @@ export function corruptionError(file: string, offset: number, what: string): Sto
   return new StorageError('corrupt', file, offset, `${file}: ${what} at byte ${offset}. ${CORRUPTION_MESSAGE_SUFFIX}`);
 }
 
+export function noSpaceError(path: string, bytes: number, cause: DiskError): StorageError {
+  const message = `No space to write ${bytes} bytes to ${path}. Free space on this disk, then start again.`;
+  return new StorageError('full', path, 0, message, cause);
+}
+
 /**
  * Lists and classifies the files in the log directory. Throws `corrupt` for a missing or truncated file, and
  * `unsupported-format` for one written by a later version.

@@ -11,7 +11,7 @@ import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 
 /** Iterates over the records from an offset in the first segment to the end of the last, skipping batch headers. */
-class RecordIterator {
+export class RecordIterator {
   readonly #segments: readonly Segment[];
   #index = 0;
   #next: number;

@@ -1,5 +1,6 @@
 import { KeyDirectory } from '../index/key-directory.js';
 import type { BufferPool } from '../log/buffer-pool.js';
+import { END_NOTE_PATH } from '../log/end-note.js';
 import type { StoreOptions } from '../log/options.js';
 import { COMPACTED_ID_FIRST } from '../log/segment-header.js';
 import { SEGMENT_OVERHEAD_BYTES } from '../log/segment-sizes.js';
@@ -18,6 +19,10 @@ export function openLog(options: StoreOptions, pool: BufferPool): RecoveredLog {
   const startedMs = clock.monotonicMs();
   const recovered = recoverLog({ ...options, disk, pool });
   throwIfPromisesWereLost(recovered.directory);
+  if (recovered.isEndNoteDamaged) {
+    const message = `${END_NOTE_PATH} is damaged, so a loss of the log's last records would go unnoticed. Test the disk.`;
+    telemetry.log('warn', 'file-damaged', { message });
+  }
   telemetry.log('info', 'log-recovered', {
     lastLsn: recovered.lastLsn,
     keys: recovered.directory.keys,
@@ -51,5 +56,6 @@ function emptyLog(options: StoreOptions): RecoveredLog {
     nextId: 1,
     nextCompactedId: COMPACTED_ID_FIRST,
     rewrittenBytes: 0,
+    isEndNoteDamaged: false,
   };
 }

@@ -1,16 +1,17 @@
 import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import { KeyDirectory } from '../index/key-directory.js';
-import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
+import { decodePlacement, indexSettingsForManifest, PLACEMENT_META } from '../index/placement.js';
 import { rebuildIndex, replayTombstonePurges } from '../index/rebuild.js';
 import { BATCH_HEADER_BYTES } from '../log/batch-header.js';
-import type { BufferPool } from '../log/buffer-pool.js';
+import { BufferPool } from '../log/buffer-pool.js';
+import { END_NOTE_NAME, readEndNote } from '../log/end-note.js';
 import type { DurablePosition } from '../log/log-writer.js';
 import {
   EMPTY_MANIFEST,
   encodeManifest,
   MANIFEST_PATH,
   type Manifest,
-  type ManifestIndexSettings,
+  manifestEntryOf,
   readManifest,
 } from '../log/manifest.js';
 import { SEGMENT_LSN_RANGE_MAX, Segment } from '../log/segment.js';
@@ -34,9 +35,11 @@ import {
   findLogFiles,
   type LogFilesFound,
   largestSegmentBytes,
+  noSpaceError,
   readManifestSegment,
 } from './find-segments.js';
 import { copyRecordsToNewSegments, hasRecordsAfter } from './log-rewriter.js';
+import { isTooFinelyDivided, mergeSegmentFiles } from './merge-segments.js';
 import { SegmentFileLoader } from './segment-file-loader.js';
 
 /**
@@ -72,6 +75,8 @@ export interface RecoveredLog {
   readonly nextCompactedId: number;
   /** Bytes that recovery copied to new files because no batch header showed that they had been synced. */
   readonly rewrittenBytes: number;
+  /** Whether the note of the last clean stop is unreadable, so that only the log itself shows where it ends. */
+  readonly isEndNoteDamaged: boolean;
 }
 
 /**
@@ -87,10 +92,21 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const { disk } = options;
   const manifest = prepareDirectory(disk);
   const files = findLogFiles(disk, manifest);
-  const recovery = new Recovery(options, manifest, files);
-  recovery.readManifestSegments();
-  recovery.readSegmentsAfterManifest();
-  return recovery.finish();
+  const writtenWithBytes = largestSegmentBytes(segmentBytesMin(options.segmentBytes, 0), manifest, files.used);
+  if (!isTooFinelyDivided(manifest.segments.length + files.used.length, writtenWithBytes, options.segmentBytes))
+    return new Recovery(options, manifest, files).run();
+  mergeLog({ ...options, segmentBytes: writtenWithBytes }, manifest, files, options.segmentBytes);
+  const merged = prepareDirectory(disk);
+  return new Recovery(options, merged, findLogFiles(disk, merged)).run();
+}
+
+/** Recovers the log as the `earlier` setting would, and merges its files. Its memory is garbage afterwards. */
+function mergeLog(earlier: RecoveryOptions, manifest: Manifest, files: LogFilesFound, segmentBytes: number): void {
+  const recovery = new Recovery({ ...earlier, pool: new BufferPool() }, manifest, files);
+  const { directory, continued, prepared, nextCompactedId } = recovery.run();
+  continued?.file?.close();
+  for (const { file } of prepared) file.close();
+  mergeSegmentFiles(earlier.disk, recovery.newManifest(), directory.segments.ordered, nextCompactedId, segmentBytes);
 }
 
 function prepareDirectory(disk: Disk): Manifest {
@@ -99,7 +115,7 @@ function prepareDirectory(disk: Disk): Manifest {
   const manifest = readManifest(disk);
   if (manifest !== undefined) return manifest;
   // The manifest is written before the first segment, so a segment without it means damage.
-  const first = disk.list(LOG_DIRECTORY).find((name) => name.endsWith('.seg'));
+  const first = disk.list(LOG_DIRECTORY).find((name) => name.endsWith('.seg') || name === END_NOTE_NAME);
   if (first !== undefined) throw corruptionError(MANIFEST_PATH, 0, `the file is missing although ${first} is there`);
   disk.replace(MANIFEST_PATH, encodeManifest(EMPTY_MANIFEST));
   return EMPTY_MANIFEST;
@@ -139,8 +155,14 @@ class Recovery {
     this.#reader = new SegmentReplayer(this.#directory);
   }
 
+  run(): RecoveredLog {
+    this.#readManifestSegments();
+    this.#readSegmentsAfterManifest();
+    return this.#finish();
+  }
+
   /** Reads the segments that the manifest lists. They are fully durable, so an invalid record is damage. */
-  readManifestSegments(): void {
+  #readManifestSegments(): void {
     for (const named of this.#manifest.segments) {
       const { memory, fileBytes } = readManifestSegment(
         this.#options.disk,
@@ -164,7 +186,7 @@ class Recovery {
   }
 
   /** Reads the segments that are newer than the manifest, as long as each begins where the one before ends. */
-  readSegmentsAfterManifest(): void {
+  #readSegmentsAfterManifest(): void {
     const { used } = this.#files;
     while (used.length > 0) {
       const { header, file, bytes } = used[0];
@@ -182,8 +204,10 @@ class Recovery {
     }
   }
 
-  finish(): RecoveredLog {
+  #finish(): RecoveredLog {
     const clean = this.#checkBytesAfterEndOfLog();
+    const endNote = readEndNote(this.#options.disk, this.#manifest);
+    if (typeof endNote === 'object') this.#requireChainToReach(endNote);
     const last = this.#chain.at(-1);
     const { index, offset } = this.#lastKnownSyncedPosition();
     const unproven = hasRecordsAfter(this.#chain.slice(index), offset);
@@ -216,7 +240,20 @@ class Recovery {
       nextId: this.#nextId,
       nextCompactedId: this.#nextCompactedId,
       rewrittenBytes,
+      isEndNoteDamaged: endNote === 'damaged',
     };
+  }
+
+  /** Throws `corruptionError` if the chain ends before the position that the last clean stop has noted. */
+  #requireChainToReach(end: DurablePosition): void {
+    const last = this.#chain.at(-1);
+    if (!isAfter(end.segment, end.offset, last?.id ?? 0, last?.tail ?? 0)) return;
+    const nextId = last === undefined ? this.#manifest.nextSegmentId : last.id + 1;
+    const hasNext = this.#files.used.some(({ header }) => header.id === nextId);
+    if (last !== undefined && (last.id === end.segment || hasNext))
+      throw corruptionError(segmentPath(last.id), last.tail, 'a durable record is damaged');
+    const isMissing = !this.#options.disk.exists(segmentPath(nextId));
+    throw corruptionError(segmentPath(nextId), 0, isMissing ? 'the file is missing' : 'the header is damaged');
   }
 
   /**
@@ -333,7 +370,8 @@ class Recovery {
       this.#directory,
       sources,
       from,
-      segmentBytes,
+      // An earlier setting may have allowed longer records.
+      segments.segmentBytesMax,
       () => this.#nextCompactedId++,
       generation,
     );
@@ -357,20 +395,15 @@ class Recovery {
     }
     const last = segments.ordered.at(-1);
     this.#previous = { id: last?.id ?? 0, end: last?.tail ?? 0 };
-    this.#writeWholeFile(MANIFEST_PATH, encodeManifest(this.#newManifest()));
+    this.#writeWholeFile(MANIFEST_PATH, encodeManifest(this.newManifest()));
     return rewrittenBytes;
   }
 
-  #newManifest(): Manifest {
+  /** The manifest that lists all recovered segments. */
+  newManifest(): Manifest {
     return {
       ...indexSettingsForManifest(this.#directory),
-      segments: this.#directory.segments.ordered.map(({ id, generation, firstLsn, tail, compressed }) => ({
-        id,
-        generation,
-        firstLsn,
-        end: tail,
-        compressed,
-      })),
+      segments: this.#directory.segments.ordered.map(manifestEntryOf),
       nextSegmentId: this.#prepared[0]?.id ?? this.#nextId,
       previous: this.#previous,
       nextLsn: this.#reader.nextLsn,
@@ -387,10 +420,7 @@ class Recovery {
       } catch (error) {
         if (!(error instanceof DiskError) || error.kind !== 'full') throw error;
         const given = this.#prepared.pop();
-        if (given === undefined) {
-          const message = `No space to write ${bytes.length} bytes to ${path}. Free space on this disk, then start again.`;
-          throw new StorageError('full', path, 0, message, error);
-        }
+        if (given === undefined) throw noSpaceError(path, bytes.length, error);
         given.file.close();
         disk.remove(segmentPath(given.id));
         this.#nextId = given.id;
@@ -434,15 +464,6 @@ class Recovery {
     prepared.file.close();
     this.#obsolete.push(segmentPath(prepared.id));
   }
-}
-
-export function indexSettingsForManifest({ metas, keys, tombstones }: KeyDirectory): ManifestIndexSettings {
-  const placement = decodePlacement(metas.value(PLACEMENT_META));
-  return {
-    partitions: placement?.partitions ?? 0,
-    hashSeed: placement?.hashSeed ?? 0,
-    keysHint: keys + tombstones,
-  };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { END_NOTE_PATH } from '../../../src/storage/log/end-note.js';
 import { MANIFEST_PATH } from '../../../src/storage/log/manifest.js';
 import type { Expected, RecoveryChecker } from './judge.js';
 import { blocksOf, type FileLayout, type LogLayout, layoutOf, type PlacedRecord } from './log-layout.js';
@@ -92,9 +93,10 @@ export class Damages {
       this.#files.delete(path);
       const next = this.#layout.files.filter((layout) => layout.role === 'chain' && layout.path > path);
       // Recovery cannot notice the loss of the newest file if that was empty.
-      const mayGo = role === 'prepared' || role === 'left';
+      const mayGo = role === 'prepared' || role === 'left' || path === END_NOTE_PATH;
       const expected: Expected = mayGo ? this.#fullRecovery() : { kind: 'refused', files: [path] };
-      if (role !== 'chain' || next.length > 0) this.#try(`${path} lost`, expected, role === 'prepared');
+      if (role !== 'chain' || next.length > 0 || this.#files.has(END_NOTE_PATH))
+        this.#try(`${path} lost`, expected, role === 'prepared');
       this.#files.set(path, bytes);
     }
   }
@@ -159,7 +161,7 @@ export class Damages {
   }
 
   #afterCut(path: string, file: FileLayout | undefined, length: number): Expected {
-    if (file?.role === 'left') return this.#fullRecovery();
+    if (file?.role === 'left' || path === END_NOTE_PATH) return this.#fullRecovery();
     if (file?.isCompressed === true) return { kind: 'refused', files: [path] };
     if (file?.role === 'named' && length >= file.end) return this.#fullRecovery();
     // A crash during preallocation may leave a short file, but one shorter than a header is refused.

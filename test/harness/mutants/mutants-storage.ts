@@ -60,6 +60,37 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     replace: 'if (false)',
   },
   {
+    name: 'end-note-ignored',
+    why: 'Recovery takes the loss of the end of the log after a clean stop for a torn tail.',
+    workload: 'storage-settings',
+    file: RECOVERY,
+    find: 'this.#requireChainToReach(endNote);',
+    replace: ';',
+  },
+  {
+    name: 'ready-files-have-one-size',
+    why: 'The preallocated space is taken for the number of files times the size of the first.',
+    workload: 'storage-settings',
+    file: 'dist/src/storage/log/active-log.js',
+    find: 'supply.readyBytes',
+    replace: 'supply.count * supply.nextBytes',
+    also: [
+      {
+        file: 'dist/src/storage/log/spare-files.js',
+        find: 'this.readyBytes >= wantedBytes',
+        replace: 'this.count * this.#options.sizes.bytes >= wantedBytes',
+      },
+    ],
+  },
+  {
+    name: 'start-waits-in-silence',
+    why: 'A start does not log that it waits for the disk.',
+    workload: 'storage-settings',
+    file: 'dist/src/node/start-waits.js',
+    find: 'subject !== lastSubject',
+    replace: 'false',
+  },
+  {
     name: 'newest-is-last',
     why: 'The index follows the record appended last, not the one with the highest stamp.',
     file: 'dist/src/storage/index/key-directory.js',

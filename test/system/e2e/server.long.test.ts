@@ -226,6 +226,9 @@ test('log verify and log dump read a stopped node; corruption is reported and pr
   t.regex(text.stdout.toString(), /value +\d+\/1 "Ada" = "Lovelace"/);
 
   const bytes = readFileSync(first);
+  writeFileSync(first, Buffer.from(bytes).fill(0, ofKey[1].offset));
+  const shortened = await runMemDb(t, ['log', 'verify', first], at);
+  t.regex(shortened.stdout.toString(), new RegExp(`DAMAGED: .*offset ${ofKey[1].offset}: at the last clean stop`));
   const broken = ofKey[0].offset + 25;
   bytes[broken] = (bytes[broken] ?? 0) ^ 1;
   writeFileSync(first, bytes);

@@ -41,6 +41,7 @@ import { simulateSlowPages } from './simulate-slow-pages.js';
 import { simulateSmallestSettings } from './simulate-smallest-settings.js';
 import { simulateSpreading } from './simulate-spreading.js';
 import { simulateStarts } from './simulate-starts.js';
+import { simulateStorageSettings } from './simulate-storage-settings.js';
 import { simulateTurns } from './simulate-turns.js';
 import { simulateWakeUps } from './simulate-wake-ups.js';
 
@@ -92,4 +93,5 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['counterexamples', simulateCounterexamples],
   ['distant-writes', simulateDistantWrites],
   ['smallest-settings', simulateSmallestSettings],
+  ['storage-settings', simulateStorageSettings],
 ]);

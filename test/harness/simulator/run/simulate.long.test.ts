@@ -21,6 +21,7 @@ for (const workload of [
   'pipelines',
   'shared-reads',
   'smallest-settings',
+  'storage-settings',
   'transactions-inside',
   'locks-outside',
   'ordered-moves-inside',

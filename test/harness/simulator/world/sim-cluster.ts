@@ -44,6 +44,8 @@ export interface SimClusterOptions {
   readonly entriesMax?: number;
   readonly eviction?: 'reject' | 'lru' | 'allkeys-lru';
   readonly compression?: boolean;
+  /** Storage settings of one node that differ from those above. Called at each start and reload. */
+  readonly storageOf?: (name: string) => Partial<NodeConfig['storage']> | undefined;
   readonly serialOperationsMax?: number;
   readonly replayFuelMax?: number;
   /** Only commands that are long move to a thread. */
@@ -387,6 +389,7 @@ export class SimCluster {
         entriesMax: options.entriesMax ?? 0,
         eviction: options.eviction ?? 'reject',
         compression: options.compression === true ? 'on' : 'off',
+        ...options.storageOf?.(name),
       },
       limits: {
         keyBytesMax: options.keyBytesMax ?? 4096,
