@@ -21,6 +21,7 @@ const layers = [
   'src/messages',
   'src/watch',
   'src/serial',
+  'src/applications',
   'src/collections',
   'src/counters',
   'src/keys',

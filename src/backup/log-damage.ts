@@ -3,7 +3,7 @@ import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import { describeDatabase } from '../model/database-names.js';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { majorityOf } from '../model/majority.js';
-import { rootKeyOf } from '../serial/spreading/root-keys.js';
+import { rootKeyOf } from '../model/root-keys.js';
 import type { LocalBackup } from './local-backup.js';
 import { describeDamage } from './verify-backup.js';
 

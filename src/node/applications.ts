@@ -42,7 +42,7 @@ export function reportApplications(
   { epochs, replication, remover }: ClusterComponents,
   { keys, redis }: NodeOptions,
 ): ApplicationsReport {
-  const { applications } = replication.budgets;
+  const { applications } = replication;
   const root = keys.preferred('apps');
   return {
     ...(epochs.current.applications ?? NO_APPLICATIONS),
@@ -69,7 +69,7 @@ export function applicationWarnings({ topology, replication }: NodeState, keys: 
       ({ name }) =>
         `the keys file gives out databases of the application ${name}: remove that access key once no program uses it, or give it others`,
     ),
-  ].concat(replication?.budgets.applications.warning ?? []);
+  ].concat(replication?.applications.warning ?? []);
 }
 
 function grantedBy(keys: NodeKeys): ApplicationsReport['granted'] {

@@ -1,7 +1,7 @@
 import type { PurgeBlock } from '@memdb/protocol';
+import type { ApplicationLimits } from '../applications/application-limits.js';
 import { showBytes } from '../model/byte-text.js';
 import type { Telemetry } from '../ports/telemetry.js';
-import type { ApplicationLimits } from '../serial/collections/application-limits.js';
 import type { ResourceLimitUsage } from './limit-readings.js';
 
 /** Purging is reported as blocked only after this many checks, since every restart and transfer blocks it briefly. */

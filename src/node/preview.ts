@@ -2,8 +2,8 @@ import { formatUuid, type WireRequest } from '@memdb/protocol';
 import { partitionOfDatabase } from '../cluster/epochs/application-weights.js';
 import { previewReconfiguration, type ReconfigurationPreview } from '../cluster/reconfiguration/preview.js';
 import { storedDatabaseRoot } from '../collections/stored-database.js';
+import { allRootKeys } from '../model/root-keys.js';
 import type { Random } from '../ports/random.js';
-import { allRootKeys } from '../serial/spreading/root-keys.js';
 import type { NodeState } from './status.js';
 
 /** Estimates what a reconfiguration would move. Throws RangeError with a message when it is refused. */
@@ -21,7 +21,7 @@ export function* previewReconfigurationAtNode(
     const ownBytes = typeof root === 'object' ? root.collection.bytes : 0;
     evenBytes -= ownBytes;
     ofDatabases[partitionOfDatabase(topology, database)] +=
-      replication?.budgets.applications.sizeOfDatabase(database) || ownBytes;
+      replication?.applications.sizeOfDatabase(database) || ownBytes;
   }
   const recordBytes = Math.max(0, evenBytes) / Math.max(1, keys + tombstones);
   const held = Array.from({ length: topology.partitions }, (_, partition) =>

@@ -61,12 +61,7 @@ export class SelfChecks {
     this.limits.check();
     const { replication } = this.#node;
     if (replication?.purger.isBlocked !== true) this.purges.check(false, [], []);
-    else
-      this.purges.check(
-        true,
-        readResourceLimitUsage(this.#componentsWithLimits),
-        replication.budgets.applications.fills,
-      );
+    else this.purges.check(true, readResourceLimitUsage(this.#componentsWithLimits), replication.applications.fills);
     this.address.check();
     this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#runChecksAndReschedule(), 'tick');
   }

@@ -280,7 +280,7 @@ export class ClientRequests {
           const hidden = rights?.isViewer === false && {
             findings: undefined,
             applications: undefined,
-            ownApplication: this.#options.replication()?.budgets.applications.roomOf(rights.grants.application),
+            ownApplication: this.#options.replication()?.applications.roomOf(rights.grants.application),
           };
           replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson({ ...status(), ...hidden, accessKey }));
         } else return this.#sendTopology(request);

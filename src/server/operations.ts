@@ -12,6 +12,7 @@ import {
   VALUE_BYTES_HARD_MAX,
   type WatchRequest,
 } from '@memdb/protocol';
+import type { WriteKind } from '../applications/application-limits.js';
 import { ADDS_CANNOT_BE_BOUNDED_ERROR, COUNTERS_CANNOT_END_ERROR } from '../counters/errors.js';
 import { expiryOfAdd } from '../counters/lifetime.js';
 import type { Inspection } from '../inspection/inspection.js';
@@ -32,6 +33,7 @@ import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
 import type { SerialOperation } from '../serial/operation.js';
+import { writeKindOf } from '../serial/write-kind.js';
 import type { Watches } from '../watch/watches.js';
 import type { PrefetchTarget } from './lookahead.js';
 import { OperationMetrics } from './operation-metrics.js';
@@ -192,15 +194,10 @@ export class Operations {
     if (!isQuorumGet && !isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
     const hash = keyHash(keyValue.bytes, keyValue.view, keyValue.keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
-    const { applications } = replication.budgets;
-    let noRoom: ReplyError | undefined;
-    if (opcode === Opcode.set)
-      noRoom = applications.refusalOf(false, keyValue.view, keyValue.keyStart, keyLength, rights !== undefined);
-    else if (opcode === Opcode.delete)
-      noRoom = applications.refusalOfTombstone(hash, keyValue.view, keyValue.keyStart, keyLength);
-    if (opcode === Opcode.set || opcode === Opcode.delete)
-      noRoom ??= applications.closed.refusalOf(keyValue.view, keyValue.keyStart, keyLength, request.epoch);
-    if (noRoom !== undefined) return noRoom;
+    if (opcode === Opcode.set || opcode === Opcode.delete) {
+      const refusal = refusalByApplication(opcode === Opcode.set ? 'value' : 'no-value', request, replication);
+      if (refusal !== undefined) return refusal;
+    }
     keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
@@ -260,12 +257,19 @@ export class Operations {
       namespace === Namespace.key
         ? keyHash(bytes, view, start, length, hashSeed)
         : counterHash(bytes, view, start, length, hashSeed);
-    const { applications } = replication.budgets;
-    const closed =
-      operation.isWrite && task !== 'add' && applications.closed.refusalOf(view, start, length, request.epoch);
-    if (closed) return operation.mayBeApplied ? { ...closed, outcome: 'unknown' } : closed;
-    const noRoom = applications.refusalOfOperation(operation, opcode, rights !== undefined);
-    if (noRoom !== undefined) return noRoom;
+    const kind = writeKindOf(operation, opcode);
+    const refusal =
+      kind &&
+      replication.applications.refusalOfWrite(
+        kind,
+        operation.hash,
+        view,
+        start,
+        length,
+        request.epoch,
+        rights !== undefined,
+      );
+    if (refusal !== undefined) return refusal;
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
@@ -318,13 +322,10 @@ export class Operations {
     if (!isValidConsistencyLevel(consistency) || (isDeletion && consistency === Consistency.one))
       return BAD_CONSISTENCY;
     if (!allowsCounterRequest(request, replication)) return COUNTERS_CANNOT_END_ERROR;
-    const noRoom =
-      amount !== undefined && !isDeletion
-        ? replication.budgets.applications.refusalOf(true, view, keyStart, keyLength, rights !== undefined)
-        : undefined;
-    if (noRoom !== undefined) return noRoom;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
+    const refusal = amount === undefined || isDeletion ? undefined : refusalByApplication('add', request, replication);
+    if (refusal !== undefined) return refusal;
     const set = replication.sets.ofHash(hash);
     const isReady =
       set.coordinates && (opcode <= Opcode.counterGet || capabilitiesOf(replication.sets.format).endingCounters);
@@ -368,6 +369,15 @@ export class Operations {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
     this.#options.inspection.onOperation(request, undefined);
   }
+}
+
+/** For a plain write, whose key has been hashed. Hot path. */
+function refusalByApplication(
+  kind: WriteKind,
+  { keyValue: { hash, view, keyStart, keyLength }, epoch, target }: Request,
+  { applications }: ReplicationComponents,
+): ReplyError | undefined {
+  return applications.refusalOfWrite(kind, hash, view, keyStart, keyLength, epoch, target.rights !== undefined);
 }
 
 function refusalOfLifetime({ ttlMs, expiresAtMs }: Request): ReplyError | undefined {

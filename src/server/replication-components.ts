@@ -1,10 +1,12 @@
 import type { WireTopology } from '@memdb/protocol';
 import { capabilitiesOf } from '@memdb/protocol';
+import { ApplicationLimits } from '../applications/application-limits.js';
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { CommandExecutor } from '../collections/executor.js';
+import { PageReader } from '../collections/page-reader.js';
 import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
@@ -134,6 +136,7 @@ export class ReplicationComponents {
   readonly health: Health;
   readonly reach: Reach;
   readonly #deadlines: RequestDeadlines;
+  readonly applications: ApplicationLimits;
   readonly budgets: EvictionBudgets;
   readonly expirations: Expirations;
   readonly antiEntropy: AntiEntropy;
@@ -205,10 +208,13 @@ export class ReplicationComponents {
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn, zones);
     const pulls = new MissingPageFetcher({ ...options, sets });
+    const pages = new PageReader(store.pages);
+    const applications = new ApplicationLimits({ ...options, sets, pages });
+    this.applications = applications;
     const shared = {
       ...options,
       pulls,
-      commands: new ProposalCommandRunner({ ...options, sets, pulls }),
+      commands: new ProposalCommandRunner({ ...options, sets, pulls, pages, applications }),
       longKeys,
       longReplies,
       sets,

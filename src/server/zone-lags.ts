@@ -1,12 +1,12 @@
 import { type LagReport, summarizeZones, type WireTopology, type ZoneSummary } from '@memdb/protocol';
 import { hasServingMajority } from '../cluster/epochs/epoch-roles.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { allRootKeys } from '../model/root-keys.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import { StreamLag } from '../replicas/stream-lag.js';
 import type { MissingPageFetcher } from '../serial/collections/page-pulls.js';
-import { allRootKeys } from '../serial/spreading/root-keys.js';
 import type { Store } from '../storage/store.js';
 
 const SAMPLE_INTERVAL_MS = 20;

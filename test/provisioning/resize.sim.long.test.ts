@@ -1,9 +1,9 @@
 import { databaseKeyPrefix, MemDbError, parseUrl, viewOf } from '@memdb/protocol';
 import test from 'ava';
+import { rootKeyOf } from '../../src/model/root-keys.js';
 import { findApplication } from '../../src/provisioning/application-registry.js';
 import { Applications } from '../../src/provisioning/applications.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
-import { rootKeyOf } from '../../src/serial/spreading/root-keys.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
@@ -141,7 +141,9 @@ staged(
     await stage.db.database(33).set('k', 'v');
     const root = databaseKeyPrefix(33);
     t.truthy(
-      cluster.node('n1').replication?.budgets.applications.closed.refusalOf(viewOf(root), 0, root.length, epoch),
+      cluster
+        .node('n1')
+        .replication?.applications.refusalOfWrite('no-value', 0, viewOf(root), 0, root.length, epoch, false),
     );
   },
 );

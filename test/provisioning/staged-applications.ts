@@ -21,7 +21,7 @@ export async function createApplication(
 
 /** What an application uses, as a node sees it. */
 export function usedAt({ cluster }: BackupStage, node: string, name: string): number {
-  return cluster.node(node).replication?.budgets.applications.usedBytes[name] as number;
+  return cluster.node(node).replication?.applications.usedBytes[name] as number;
 }
 
 /** Whether a write was refused at a limit. Any other failure is thrown. */

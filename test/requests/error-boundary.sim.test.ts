@@ -61,7 +61,7 @@ test('an error while a native request is checked closes only its connection', as
   const { victim, world, connect, reported, partsOf } = start();
   const [failing, other] = [connect(), connect()];
   t.deepEqual(reported(), [0]);
-  plant(partsOf().budgets.applications, 'refusalOf');
+  plant(partsOf().applications, 'refusalOfWrite');
   failing.set('a', '1', LEVEL.quorum, () => {});
   world.run(world.nowMs + 100);
   t.deepEqual([failing.closed, other.closed, ...reported()], [true, false, 1, 'error native']);
@@ -70,7 +70,7 @@ test('an error while a native request is checked closes only its connection', as
 
 test('an error while a Redis command is checked or answered closes only its connection, without a reply', async (t) => {
   const { victim, cluster, send, reported, partsOf } = start();
-  plant(partsOf().budgets.applications, 'refusalOf');
+  plant(partsOf().applications, 'refusalOfWrite');
   t.notRegex(await send('SET a 1, PING'), /PONG|-ERR/, 'on the fast path');
   plant(cluster.node('n1').redis?.traffic, 'errorStatsOf');
   t.notRegex(await send('INFO errorstats, PING', 'cluster'), /PONG|-ERR/, 'in a promise');
@@ -84,7 +84,7 @@ test('a command that has failed halfway leaves nothing in the way of the next co
     ['HSET h f v', ':1'],
     ['EVAL return(7) 1 k', ':7'],
   ]) {
-    plant(partsOf().budgets.applications, 'refusalOfOperation');
+    plant(partsOf().applications, 'refusalOfWrite');
     await send('SADD other member');
     t.is(await send(line), `+OK\r\n${answer}\r\n`);
   }
@@ -168,7 +168,7 @@ test.serial('an error at the Sentinel port closes only its connection', async (t
 test('an error in what a peer forwards for its client fails that request, and keeps the link', async (t) => {
   const { victim, cluster, send, reported, partsOf } = start(3);
   await send('SELECT 16, SET a 1');
-  plant(partsOf('n1').budgets.applications, 'refusalOfOperation');
+  plant(partsOf('n1').applications, 'refusalOfWrite');
   const dialled = () => cluster.ports('n1').telemetry.metric('connections_accepted_total');
   const before = dialled();
   t.regex(await send('SELECT 16, SET a 2', 'plain', 'n2'), /-INDOUBT .*unexpected-error/);
@@ -238,8 +238,8 @@ test('in the simulator, an error on either side of the boundary fails the run', 
     const { world, connect, partsOf } = start();
     const client = connect();
     plant(
-      isChanging ? partsOf().writes : partsOf().budgets.applications,
-      isChanging ? 'write' : 'refusalOf',
+      isChanging ? partsOf().writes : partsOf().applications,
+      isChanging ? 'write' : 'refusalOfWrite',
       new Error('a bug'),
     );
     client.set('a', '1', LEVEL.quorum, () => {});

@@ -44,14 +44,7 @@ export class CollectionCoordinator extends SerialCoordinator {
       result.kind === 'database-full' &&
       !commands.growth.evicts(databaseAt(key.view, key.start, key.length))
     )
-      replies.error(
-        target,
-        opcode,
-        correlation,
-        (databaseAt(key.view, key.start, key.length) === 0 &&
-          commands.budgets.applications.refusalOf(false, key.view, key.start, key.length, true)) ||
-          DATABASE_STAYS_FULL,
-      );
+      replies.error(target, opcode, correlation, commands.growth.applicationRefusalOf(key) ?? DATABASE_STAYS_FULL);
     else super.answer(operation, driver);
   }
 

@@ -3,13 +3,13 @@ import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { factsOf } from '../../collections/open.js';
 import { storedDatabaseRoot } from '../../collections/stored-database.js';
+import { allRootKeys, type RootKey } from '../../model/root-keys.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { SerialCoordinator } from '../coordinator.js';
 import { SerialOperation } from '../operation.js';
 import type { SerialMaintenance } from '../serial-maintenance.js';
-import { allRootKeys, type RootKey } from '../spreading/root-keys.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 

@@ -1,5 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { briefCopy, CollectionType, capabilitiesOf, SerialContent, textBytes, type WireStamp } from '@memdb/protocol';
+import type { ApplicationLimits } from '../../applications/application-limits.js';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { Batons } from '../../collections/batons.js';
@@ -20,7 +21,7 @@ import type {
 import type { KeyEvictor } from '../../collections/key-evictor.js';
 import { OneKey } from '../../collections/one-key.js';
 import { OpenCollection, OpenCollections } from '../../collections/open-collections.js';
-import { PageReader } from '../../collections/page-reader.js';
+import type { PageReader } from '../../collections/page-reader.js';
 import { PageWriter } from '../../collections/page-writer.js';
 import { WORK_COSTS } from '../../collections/work.js';
 import { Expirations } from '../../keys/expirations.js';
@@ -52,6 +53,8 @@ export interface CommandRunnerOptions {
   readonly generation: number;
   readonly sets: ReplicaSets;
   readonly store: Store;
+  readonly pages: PageReader;
+  readonly applications: ApplicationLimits;
   readonly turn: Turn;
   readonly executor: CommandExecutor;
   readonly pulls: MissingPageFetcher;
@@ -98,9 +101,9 @@ export class ProposalCommandRunner {
     const { store, sets, turn, replayFuelMax } = options;
     this.#options = options;
     this.claims = new Claims(store, turn);
-    this.pages = new PageReader(store.pages);
-    this.budgets = new EvictionBudgets(options, this.pages);
-    this.growth = new GrowthLimits(store, this.budgets);
+    this.pages = options.pages;
+    this.budgets = new EvictionBudgets(options);
+    this.growth = new GrowthLimits(store, this.budgets, options.applications);
     this.expirations = new Expirations(options);
     this.names = new PageNameGenerator(options.self, options.generation);
     const pageBytesMax = store.recordBytesMax - RECORD_HEADER_BYTES - PAGE_KEY_BYTES - 64;
@@ -125,7 +128,7 @@ export class ProposalCommandRunner {
       mayJournal: () => capabilitiesOf(sets.format).journals,
       replayFuelMax,
     });
-    this.indexRoom = new IndexRoom(options, this.budgets.applications, this.collections);
+    this.indexRoom = new IndexRoom(options, options.applications, this.collections);
     this.#services = {
       batons: this.batons,
       isTurnOver: () => this.isTurnOver,

@@ -1,19 +1,17 @@
 import type { WireTopology } from '@memdb/protocol';
 import { BodyReader, BodyWriter, type Message, viewOf } from '@memdb/protocol';
+import type { ApplicationLimits, ApplicationLimitsOptions } from '../../applications/application-limits.js';
 import { KeyEvictor } from '../../collections/key-evictor.js';
-import { factsOf } from '../../collections/open.js';
-import type { PageReader } from '../../collections/page-reader.js';
-import { storedDatabaseRoot } from '../../collections/stored-database.js';
+import { storedDatabaseSize } from '../../collections/stored-database.js';
 import { databaseAt } from '../../model/database-prefix.js';
-import { type DatabaseLimit, equalShare, liveBytesOf, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
+import { type DatabaseLimit, equalShare, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { BUDGETS_TOPIC } from '../../model/notices.js';
+import { type RootKey, rootKeyOf } from '../../model/root-keys.js';
 import type { Span } from '../../model/span.js';
 import type { Turn } from '../../ports/turn.js';
-import { type RootKey, rootKeyOf } from '../spreading/root-keys.js';
-import type { ApplicationLimitsOptions } from './application-limits.js';
-import { ApplicationLimits } from './application-limits.js';
 
 export interface EvictionBudgetsOptions extends ApplicationLimitsOptions {
+  readonly applications: ApplicationLimits;
   readonly turn: Turn;
 }
 
@@ -45,23 +43,16 @@ const NO_LIMIT: number = Number.MAX_SAFE_INTEGER;
 export class EvictionBudgets {
   /** Whether the writes of a database that evicts wait for memory, instead of being refused. */
   expectsRoom = true;
-  readonly applications: ApplicationLimits;
   #hadRoomMs = 0;
   #settings: ReadonlyMap<number, DatabaseLimit> = new Map();
   readonly #options: EvictionBudgetsOptions;
-  readonly #pages: PageReader;
   readonly #databases: Map<number, EvictingDatabase> = new Map();
   #limits: ReadonlyMap<number, DatabaseLimit> = new Map();
   #reportedMs: number = Number.NEGATIVE_INFINITY;
   #reportedAllAtMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(options: EvictionBudgetsOptions, pages: PageReader) {
+  constructor(options: EvictionBudgetsOptions) {
     this.#options = options;
-    this.#pages = pages;
-    this.applications = new ApplicationLimits(options, (root) => {
-      const { liveBytes = 0, bytes = 0 } = this.#sizeOf(root) ?? {};
-      return liveBytes - bytes;
-    });
   }
 
   /** Like `limitOf`, without regard to an application. */
@@ -110,7 +101,7 @@ export class EvictionBudgets {
   }
 
   onEpoch(settings: ReadonlyMap<number, DatabaseLimit>, topology: WireTopology): void {
-    const limits = this.applications.onEpoch(topology, settings);
+    const limits = this.#options.applications.onEpoch(topology, settings);
     this.#settings = settings;
     const { notices } = this.#options;
     this.#limits = limits;
@@ -135,7 +126,7 @@ export class EvictionBudgets {
   }
 
   tick(nowMs: number): void {
-    this.applications.tick(nowMs);
+    this.#options.applications.tick(nowMs);
     if (this.#databases.size === 0) return;
     const { self, sets, store, notices } = this.#options;
     if (!store.wouldExceedMemoryLimit(0)) this.#hadRoomMs = nowMs;
@@ -144,7 +135,7 @@ export class EvictionBudgets {
     this.#reportedMs = nowMs;
     for (const database of this.#databases.keys()) this.refresh(database);
     const held = [...this.#databases].filter(([, { hash }]) => sets.ofHash(hash).selfIndex !== -1);
-    const sizes = held.map(([, one]) => this.#sizeOf(one));
+    const sizes = held.map(([, one]) => storedDatabaseSize(store, this.#options.pages, one));
     if (held.length === 0 || !sizes.every((size) => size !== undefined)) return;
     const { memoryBytesMax } = store.bounds;
     const otherElements = sizes.reduce((left, { bytes }) => left - bytes, store.census.collectionBytes);
@@ -174,15 +165,6 @@ export class EvictionBudgets {
     const report = new BodyWriter().u16(self);
     for (const [database, { reportedBytes }] of changed) report.u8(database).u64(reportedBytes);
     notices.notify(BUDGETS_TOPIC, report.finish());
-  }
-
-  /** Undefined while this replica lacks pages. */
-  #sizeOf({ key, hash }: RootKey): { readonly bytes: number; readonly liveBytes: number } | undefined {
-    const root = storedDatabaseRoot(this.#options.store, key, hash);
-    if (root === 'incomplete') return undefined;
-    if (root === undefined) return { bytes: 0, liveBytes: 0 };
-    const { bytes } = root.collection;
-    return { bytes, liveBytes: liveBytesOf(bytes, factsOf(root.collection, this.#pages).keys) };
   }
 
   /** Takes the report of a replica, which may be this node. */

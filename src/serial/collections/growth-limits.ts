@@ -1,8 +1,11 @@
 import { databaseAt } from '@memdb/protocol';
+import type { ApplicationLimits } from '../../applications/application-limits.js';
 import { decodeRoot, NO_FACTS } from '../../collections/collection.js';
 import type { LongOutcome, StoredContent, WriteRefusal, Writer } from '../../collections/executor.js';
 import { isBeyond, liveBytesOf } from '../../model/eviction-policy.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
+import type { Span } from '../../model/span.js';
+import type { ReplyError } from '../../requests/replies.js';
 import type { Store } from '../../storage/store.js';
 import type { SerialOperation } from '../operation.js';
 import type { EvictionBudgets } from './eviction-budgets.js';
@@ -23,6 +26,7 @@ export class GrowthLimits {
   canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #store: Store;
   readonly #budgets: EvictionBudgets;
+  readonly #applications: ApplicationLimits;
   /** By database: the live bytes up to which transactions that drain may grow it. */
   readonly #ceilings: number[] = [];
   /** By how many bytes this turn's commands have made their keys larger. The store counts them once they are logged. */
@@ -32,7 +36,8 @@ export class GrowthLimits {
   /** What transactions that drain have added, and not removed again, since the node became full. */
   #excessBytes = 0;
 
-  constructor(store: Store, budgets: EvictionBudgets) {
+  constructor(store: Store, budgets: EvictionBudgets, applications: ApplicationLimits) {
+    this.#applications = applications;
     this.#store = store;
     this.#budgets = budgets;
   }
@@ -101,8 +106,13 @@ export class GrowthLimits {
   isWithinApplication({ key, hash }: Pick<SerialOperation, 'key' | 'hash'>, bytes: number): boolean {
     const { view, start, length } = key;
     if (bytes <= 0 || databaseAt(view, start, length) !== 0) return true;
-    if (this.#budgets.applications.refusalOf(false, view, start, length, true) === undefined) return true;
+    if (this.#applications.refusalOfGrowth(key) === undefined) return true;
     return bytes <= LOCK_GROWTH_BYTES_MAX && this.#store.holdsLock(hash, view, start, length);
+  }
+
+  /** Why a command on this key was refused as `database-full`, if its application is the reason. */
+  applicationRefusalOf(key: Span): ReplyError | undefined {
+    return databaseAt(key.view, key.start, key.length) === 0 ? this.#applications.refusalOfGrowth(key) : undefined;
   }
 
   /** By how much a long command may grow its keys before it is stopped. Eviction could free everything else. */

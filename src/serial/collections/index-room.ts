@@ -1,3 +1,4 @@
+import type { ApplicationLimits } from '../../applications/application-limits.js';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import type { OpenCollections } from '../../collections/open-collections.js';
 import { EVICTION_CEILING_START_FRACTION } from '../../model/limits.js';
@@ -6,7 +7,6 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { ApplicationTally } from '../../storage/index/application-tally.js';
 import type { Store } from '../../storage/store.js';
-import type { ApplicationLimits } from './application-limits.js';
 
 /** Above this share of its memory a node builds no tree, and if only live data takes that, it keeps none. */
 const USABLE_SHARE = 0.92;
@@ -123,7 +123,7 @@ export class IndexRoom {
     store.nameTreeBytes = this.#holders.reduce((sum, { scopes }) => sum + scopes.bytes, 0);
   }
 
-  /** The partitions of this node stand for all. */
+  /** Extrapolates from this node's partitions to the cluster. */
   #bytesOf(application: ApplicationTally): number {
     let bytes = 0;
     for (const holder of this.#holders)

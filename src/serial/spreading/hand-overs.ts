@@ -1,12 +1,12 @@
 import { encodeSerialRead, Namespace, Opcode, viewOf } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
+import type { RootKey } from '../../model/root-keys.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { Ballots } from '../ballots.js';
 import type { SerialCoordinator } from '../coordinator.js';
 import { SerialOperation } from '../operation.js';
-import type { RootKey } from './root-keys.js';
 
 export interface HandOversOptions {
   readonly self: number;

@@ -2,6 +2,7 @@ import { capabilitiesOf, viewOf } from '@memdb/protocol';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import type { Health } from '../../cluster/health/health.js';
 import { databaseAt, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import { allRootKeys, type RootKey } from '../../model/root-keys.js';
 import type { Span } from '../../model/span.js';
 import type { OutgoingStream } from '../../replicas/outgoing-stream.js';
 import type { Reach } from '../../replicas/reach.js';
@@ -10,7 +11,6 @@ import type { KeyFacts } from '../choose-proposer.js';
 import type { StatePages } from '../state-machine.js';
 import { HandOvers, type HandOversOptions } from './hand-overs.js';
 import { type Placed, planHandOvers } from './plan-hand-overs.js';
-import { allRootKeys, type RootKey } from './root-keys.js';
 
 export interface SpreaderOptions extends HandOversOptions {
   readonly hashSeed: number;

@@ -1,7 +1,7 @@
 import { databaseKeyPrefix } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
+import { rootKeyOf } from '../../../src/model/root-keys.js';
 import { acceptedCounterOf } from '../../../src/serial/collections/large-roots.js';
-import { rootKeyOf } from '../../../src/serial/spreading/root-keys.js';
 import type { ReplicationComponents } from '../../../src/server/replication-components.js';
 import type { Store } from '../../../src/storage/store.js';
 import { libraryClient } from '../../harness/simulator/actors/connections.js';

@@ -1,6 +1,6 @@
 import { capabilitiesOf } from '@memdb/protocol';
 import { withSetting } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
-import { allRootKeys } from '../../../../src/serial/spreading/root-keys.js';
+import { allRootKeys } from '../../../../src/model/root-keys.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 

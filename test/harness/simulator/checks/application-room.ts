@@ -49,8 +49,8 @@ export class ApplicationRoom {
 
   #refuses(node: string, application: string): boolean {
     const key = Buffer.from(keyPrefixOf(application));
-    const limits = this.#cluster.node(node).replication?.budgets.applications;
-    return limits?.refusalOf(false, viewOf(key), 0, key.length, true) !== undefined;
+    const limits = this.#cluster.node(node).replication?.applications;
+    return limits?.refusalOfWrite('value', 0, viewOf(key), 0, key.length, 0, true) !== undefined;
   }
 
   /** After a rest, the use that each node shows is what the nodes hold. */
@@ -68,7 +68,7 @@ export class ApplicationRoom {
   #shownWithoutIndex(node: string, application: string): number {
     const { store, replication } = this.#cluster.node(node);
     const tally = store?.applications.tallies.find((one) => one.application.name === application);
-    const limits = replication?.budgets.applications;
+    const limits = replication?.applications;
     return limits === undefined || tally === undefined ? 0 : limits.usedBytes[application] - limits.indexBytesOf(tally);
   }
 

@@ -118,7 +118,7 @@ export class LoadApplications {
     const { cluster } = this.#options;
     return cluster.members.some((name) => {
       const { [OF_KEYS.name]: keys = 0, [OF_COMMANDS.name]: commands = 0 } =
-        cluster.node(name).replication?.budgets.applications.nearLimit ?? {};
+        cluster.node(name).replication?.applications.nearLimit ?? {};
       return Math.max(keys, commands) >= 1;
     });
   }

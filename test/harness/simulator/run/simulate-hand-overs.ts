@@ -1,4 +1,4 @@
-import { rootKeyOf } from '../../../../src/serial/spreading/root-keys.js';
+import { rootKeyOf } from '../../../../src/model/root-keys.js';
 import type { ReplicationComponents } from '../../../../src/server/replication-components.js';
 import { ATOMIC, RedisRun } from './redis-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';

@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { rootKeyOf } from '../../../../src/serial/spreading/root-keys.js';
+import { rootKeyOf } from '../../../../src/model/root-keys.js';
 import type { ReplicationComponents } from '../../../../src/server/replication-components.js';
 import { libraryClient } from '../actors/connections.js';
 import { SteadyClient } from '../actors/steady-client.js';

@@ -7,8 +7,8 @@ import { History, type Target } from '../../../../../src/backup/history/history.
 import { withLocalBackup } from '../../../../../src/backup/history/read-restore-point.js';
 import { restoreMarginOf } from '../../../../../src/backup/raise-stamps.js';
 import type { Loss } from '../../../../../src/cluster/reconfiguration/promotion.js';
+import { rootKeyOf } from '../../../../../src/model/root-keys.js';
 import { Applications } from '../../../../../src/provisioning/applications.js';
-import { rootKeyOf } from '../../../../../src/serial/spreading/root-keys.js';
 import { CliError } from '../../../../../src/terminal/cli-error.js';
 import { MemoryBucket, memoryScratchFile } from '../../../support/memory-store.js';
 import type { SimCluster } from '../../world/sim-cluster.js';

@@ -1,9 +1,10 @@
 import type { WireTopology } from '@memdb/protocol';
-import { DATABASES, databaseAt } from '../../model/database-prefix.js';
-import { returnedRangeOf } from '../../model/database-range.js';
-import { type ReplyError, refusal } from '../../requests/replies.js';
+import { DATABASES, databaseAt } from '../model/database-prefix.js';
+import { returnedRangeOf } from '../model/database-range.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 
 const CLOSED: ReplyError = refusal('not-permitted', 'this database is closed, since its application gives it back');
+export const CLOSED_AFTER_ATTEMPT: ReplyError = { ...CLOSED, outcome: 'unknown' };
 
 /** Keeps writes out of the databases that applications give back (docs/design/applications.md#giving-databases-back). */
 export class ClosedDatabases {

@@ -1,8 +1,8 @@
-import { BUDGETS_TOPIC, type Notices, USAGE_CHANGES_TOPIC, USAGE_TOPIC } from '../../../src/model/notices.js';
-import type { ReplicationComponents } from '../../../src/server/replication-components.js';
-import type { BackupStage } from '../../backup/backup-stage.js';
-import { staged } from '../../client/support/staged.js';
-import { createApplication, usedAt } from '../../provisioning/staged-applications.js';
+import { BUDGETS_TOPIC, type Notices, USAGE_CHANGES_TOPIC, USAGE_TOPIC } from '../../src/model/notices.js';
+import type { ReplicationComponents } from '../../src/server/replication-components.js';
+import type { BackupStage } from '../backup/backup-stage.js';
+import { staged } from '../client/support/staged.js';
+import { createApplication, usedAt } from '../provisioning/staged-applications.js';
 
 const SETTINGS = { memory: '1MiB', databases: 1 };
 const VALUE = 'x'.repeat(1000);

@@ -1,5 +1,5 @@
 import { keyHash, viewOf } from '@memdb/protocol';
-import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from './database-prefix.js';
 
 /** The serial key that stores an atomic database. */
 export interface RootKey {

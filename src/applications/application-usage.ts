@@ -8,16 +8,19 @@ import {
   viewOf,
   type WireTopology,
 } from '@memdb/protocol';
-import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
-import { type Notices, USAGE_CHANGES_TOPIC, USAGE_TOPIC } from '../../model/notices.js';
-import type { ApplicationTally } from '../../storage/index/application-tally.js';
-import type { Store } from '../../storage/store.js';
-import { type RootKey, rootKeyOf } from '../spreading/root-keys.js';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { PageReader } from '../collections/page-reader.js';
+import { storedDatabaseSize } from '../collections/stored-database.js';
+import { type Notices, USAGE_CHANGES_TOPIC, USAGE_TOPIC } from '../model/notices.js';
+import { type RootKey, rootKeyOf } from '../model/root-keys.js';
+import type { ApplicationTally } from '../storage/index/application-tally.js';
+import type { Store } from '../storage/store.js';
 
 export interface ApplicationUsageOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly store: Store;
+  readonly pages: PageReader;
   readonly notices: Notices;
   readonly reachable: (member: number) => boolean;
 }
@@ -56,7 +59,6 @@ export class ApplicationUsage {
   /** Whether this node owns every partition, and so needs no reports. */
   isReplicaOfAll = true;
   readonly #options: ApplicationUsageOptions;
-  readonly #keyOverheadOf: (root: RootKey) => number;
   #usages: Map<ApplicationTally, Usage> = new Map();
   #byFirstDatabase: (Usage | undefined)[] = [];
   #checksums: Int32Array = new Int32Array(0);
@@ -68,9 +70,8 @@ export class ApplicationUsage {
   /** The members whose reports have not fitted the figures of this node. */
   readonly #missed: Set<number> = new Set();
 
-  constructor(options: ApplicationUsageOptions, keyOverheadOf: (root: RootKey) => number) {
+  constructor(options: ApplicationUsageOptions) {
     this.#options = options;
-    this.#keyOverheadOf = keyOverheadOf;
   }
 
   /** Hot path. */
@@ -164,6 +165,11 @@ export class ApplicationUsage {
     }
     for (let partition = 0; partition < own.length; partition++) take(partition, 0, own[partition]);
     usage.beyondTally = usage.byPartition.reduce((sum, bytes) => sum + bytes, -tally.total);
+  }
+
+  #keyOverheadOf(root: RootKey): number {
+    const { liveBytes = 0, bytes = 0 } = storedDatabaseSize(this.#options.store, this.#options.pages, root) ?? {};
+    return liveBytes - bytes;
   }
 
   /** Returns whether the figure was another. */

@@ -1,8 +1,8 @@
 import type { Client } from '@memdb/client';
 import { clusterHealth, type NodeHealth } from '@memdb/protocol';
-import type { BackupStage } from '../../backup/backup-stage.js';
-import { all, staged } from '../../client/support/staged.js';
-import { createApplication, isRefused, operatorOf, usedAt } from '../../provisioning/staged-applications.js';
+import type { BackupStage } from '../backup/backup-stage.js';
+import { all, staged } from '../client/support/staged.js';
+import { createApplication, isRefused, operatorOf, usedAt } from '../provisioning/staged-applications.js';
 
 const LIMIT = 256 * 1024;
 const SMALL = { memory: LIMIT, databases: 2 };

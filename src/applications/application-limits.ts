@@ -4,33 +4,36 @@ import {
   hasUnevenApplications,
   isRestoring,
   type LimitReport,
-  Opcode,
   Removal,
   type WireTopology,
 } from '@memdb/protocol';
-import { TIMES_PER_LIFETIME_MAX } from '../../counters/lifetime.js';
-import { showBytes } from '../../model/byte-text.js';
-import { Condition, Effect } from '../../model/change.js';
-import { databaseAt } from '../../model/database-prefix.js';
+import { TIMES_PER_LIFETIME_MAX } from '../counters/lifetime.js';
+import { showBytes } from '../model/byte-text.js';
+import { databaseAt } from '../model/database-prefix.js';
 import {
   APPLICATION_FULL_MESSAGE,
   type DatabaseLimit,
   equalShare,
   NO_DATABASE_LIMIT,
   TOO_MANY_TOMBSTONES_MESSAGE,
-} from '../../model/eviction-policy.js';
-import { isNearLimit, LIMIT_STATES } from '../../model/limit-states.js';
-import type { Telemetry } from '../../ports/telemetry.js';
-import { type ReplyError, refusal } from '../../requests/replies.js';
-import type { ApplicationTally } from '../../storage/index/application-tally.js';
-import type { SerialOperation } from '../operation.js';
-import type { RootKey } from '../spreading/root-keys.js';
+} from '../model/eviction-policy.js';
+import { isNearLimit, LIMIT_STATES } from '../model/limit-states.js';
+import type { Span } from '../model/span.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
+import type { ApplicationTally } from '../storage/index/application-tally.js';
 import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
-import { ClosedDatabases } from './closed-databases.js';
+import { CLOSED_AFTER_ATTEMPT, ClosedDatabases } from './closed-databases.js';
 
 export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
   readonly telemetry: Telemetry;
 }
+
+/**
+ * What a write may do to its application. `value` may grow a key. `no-value` may at most leave a tombstone, or is a command,
+ * whose growth its proposer judges. `repeat` may have been applied already, and must reach the key to find out.
+ */
+export type WriteKind = 'value' | 'no-value' | 'repeat' | 'add' | 'bounded-add';
 
 /** The databases that evict take this share of what the rest of their application leaves, so that plain writes find room. */
 const EVICTING_SHARE = 0.9;
@@ -58,7 +61,7 @@ const APPLICATION_REMOVED: ReplyError = refusal(
 export class ApplicationLimits {
   /** What the trees of its names take. They are shown as a part of its use, but make room for any write. */
   indexBytesOf: (tally: ApplicationTally) => number = () => 0;
-  readonly closed: ClosedDatabases = new ClosedDatabases();
+  readonly #closed: ClosedDatabases = new ClosedDatabases();
   readonly #options: ApplicationLimitsOptions;
   readonly #usage: ApplicationUsage;
   readonly #namesWithGauges: Set<string> = new Set();
@@ -68,9 +71,9 @@ export class ApplicationLimits {
   readonly #evicting: Map<ApplicationTally, readonly number[]> = new Map();
   #isUneven = false;
 
-  constructor(options: ApplicationLimitsOptions, keyOverheadOf: (root: RootKey) => number) {
+  constructor(options: ApplicationLimitsOptions) {
     this.#options = options;
-    this.#usage = new ApplicationUsage(options, keyOverheadOf);
+    this.#usage = new ApplicationUsage(options);
   }
 
   get usedBytes(): Record<string, number> {
@@ -151,7 +154,7 @@ export class ApplicationLimits {
     const { applications } = this.#options.store;
     const limits = new Map(settings);
     this.#usage.onEpoch(topology);
-    this.closed.onEpoch(topology);
+    this.#closed.onEpoch(topology);
     this.#isUneven = hasUnevenApplications(topology);
     this.#byName = new Map(applications.tallies.map((tally) => [tally.application.name, tally]));
     this.#evicting.clear();
@@ -169,17 +172,39 @@ export class ApplicationLimits {
     return limits;
   }
 
-  /** Why a key or counter must not grow. Without `isLimited`, only a removal is a reason. Hot path. */
-  refusalOf(
-    isCounter: boolean,
+  /**
+   * The one rule by which a node refuses a write for the sake of an application, before the write begins. `sentInEpoch` is
+   * that of the node which has forwarded it, or 0. The limit binds only a caller that `isLimited`. Hot path.
+   */
+  refusalOfWrite(
+    kind: WriteKind,
+    hash: number,
     view: DataView,
     start: number,
     length: number,
+    sentInEpoch: number,
     isLimited: boolean,
   ): ReplyError | undefined {
-    const { store } = this.#options;
-    const tally = store.applications.ownerOf(isCounter, view, start, length);
+    const isCounter = kind === 'add' || kind === 'bounded-add';
+    const closed = isCounter ? undefined : this.#closed.refusalOf(view, start, length, sentInEpoch);
+    if (kind === 'repeat') return closed && CLOSED_AFTER_ATTEMPT;
+    if (closed !== undefined) return closed;
+    const tally = this.#options.store.applications.ownerOf(isCounter, view, start, length);
     if (tally === undefined) return undefined;
+    if (kind === 'no-value') return this.#refusalOfTombstone(tally, hash, view, start, length);
+    const refusal = this.#refusalOfGrowth(tally, isLimited);
+    const goesOn = refusal?.code === 'memory-full' && kind === 'bounded-add';
+    return goesOn && this.#isRunningLimiter(hash, view, start, length) ? undefined : refusal;
+  }
+
+  /** Why a proposer must not let a command grow this key. Hot path. */
+  refusalOfGrowth({ view, start, length }: Span): ReplyError | undefined {
+    const tally = this.#options.store.applications.ownerOf(false, view, start, length);
+    return tally && this.#refusalOfGrowth(tally, true);
+  }
+
+  #refusalOfGrowth(tally: ApplicationTally, isLimited: boolean): ReplyError | undefined {
+    const { store } = this.#options;
     const { removal, limitBytes, eviction } = tally.application;
     if (removal !== Removal.none) return APPLICATION_REMOVED;
     if (!isLimited || this.#usage.usedBy(tally) < limitBytes) return undefined;
@@ -191,35 +216,24 @@ export class ApplicationLimits {
       : APPLICATION_FULL;
   }
 
-  /** Like `refusalOf`. Commands are judged by their proposer, and an operation that may have been applied must get there. Hot path. */
-  refusalOfOperation(operation: SerialOperation, opcode: number, isLimited: boolean): ReplyError | undefined {
-    if (this.#byName.size === 0 || !operation.isWrite || operation.mayBeApplied || opcode === Opcode.counterDelete)
-      return undefined;
-    const { task, hash, change } = operation;
-    const { view, start, length } = operation.key;
-    const replaces =
-      change.effect === Effect.put &&
-      change.condition === Condition.value &&
-      change.value.length <= change.compared.length;
-    return task === 'add' || (task === 'change' && change.effect >= Effect.put && !replaces)
-      ? this.refusalOf(task === 'add', view, start, length, isLimited && !this.#isRunningLimiter(operation))
-      : this.refusalOfTombstone(hash, view, start, length);
-  }
-
   /** A limiter goes on in a full application, while its register is no larger than one time to live makes it. */
-  #isRunningLimiter({ max, hash, key }: SerialOperation): boolean {
-    if (max === undefined) return false;
+  #isRunningLimiter(hash: number, view: DataView, start: number, length: number): boolean {
     const { entries } = this.#options.store;
     SCRATCH_ENTRIES.clear();
-    entries.collectEntries(hash, key.view, key.start, key.length, SCRATCH_ENTRIES);
+    entries.collectEntries(hash, view, start, length, SCRATCH_ENTRIES);
     return entries.hasRegister && (entries.register?.parts.size ?? 0) <= TIMES_PER_LIFETIME_MAX;
   }
 
-  /** Why a write that stores no value must not leave a tombstone for a key that has no record. Only a replica knows. Hot path. */
-  refusalOfTombstone(hash: number, view: DataView, start: number, length: number): ReplyError | undefined {
+  /** Why a write that stores no value must not leave a tombstone for a key that has no record. Only a replica knows. */
+  #refusalOfTombstone(
+    tally: ApplicationTally,
+    hash: number,
+    view: DataView,
+    start: number,
+    length: number,
+  ): ReplyError | undefined {
     const { store, sets } = this.#options;
-    const tally = store.applications.ownerOf(false, view, start, length);
-    if (tally === undefined || databaseAt(view, start, length) !== 0) return undefined;
+    if (databaseAt(view, start, length) !== 0) return undefined;
     const { limitBytes } = tally.application;
     if (tally.deleted.total < TOMBSTONE_SHARE * limitBytes || this.#usage.usedBy(tally) < limitBytes) return undefined;
     return sets.ofHash(hash).coordinates && !store.lookup(hash, view, start, length) ? TOO_MANY_TOMBSTONES : undefined;
@@ -239,7 +253,7 @@ export class ApplicationLimits {
       const { limitBytes, removal } = tally.application;
       const used = removal === Removal.none ? this.#usage.usedBy(tally) : 0;
       const room = Math.max(limitBytes - used, CROWDING_SHARE_MIN * limitBytes);
-      // The partitions of this node stand for all.
+      // Extrapolates from this node's partitions to the cluster.
       const isCrowdedBy = (bytes: number): boolean => bytes !== 0 && (used * bytes) / tally.total >= room;
       tally.isHalfFull = 2 * used >= limitBytes;
       tally.needsForgetting = isCrowdedBy(tally.forgettable.total);
