@@ -48,6 +48,21 @@ const layers = [
 const innerLayers = [
   { name: 'storage', folder: 'src/storage', layers: ['compaction', 'recovery', 'scrub', 'index', 'log'], shared: [] },
   {
+    name: 'backup',
+    folder: 'src/backup',
+    layers: ['restore', 'take', 'contents', 'history'],
+    shared: [
+      'backup-manifest',
+      'cluster-snapshot',
+      'local-backup',
+      'reported-keys',
+      'salvaged-text',
+      'segment-files',
+      'spool',
+      'verify-backup',
+    ],
+  },
+  {
     name: 'cli',
     folder: 'src/cli',
     layers: ['commands', 'shell', 'reconfiguration', 'dev', 'setup', 'cluster', 'context'],

@@ -1,10 +1,10 @@
 import test from 'ava';
-import { keysOfPoint } from '../../src/backup/back-up.js';
 import { type BackupManifest, encodeManifest, readManifest, writeManifest } from '../../src/backup/backup-manifest.js';
 import type { Encryption } from '../../src/backup/history/age.js';
 import { History } from '../../src/backup/history/history.js';
 import { prune } from '../../src/backup/history/prune.js';
 import { manifestName, manifestNames, partsOf, type RestorePoint } from '../../src/backup/history/restore-point.js';
+import { keysOfPoint } from '../../src/backup/take/back-up.js';
 import { RESTORE_MARKER } from '../../src/model/database-prefix.js';
 import { SNAPSHOT_IDLE_MS } from '../../src/storage/snapshot-sessions.js';
 import { memoryScratchFile } from '../harness/support/memory-store.js';

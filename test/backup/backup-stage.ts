@@ -1,6 +1,6 @@
 import { type Client, createClient } from '@memdb/client';
 import { byteText, decodeResp, type RespValue, textBytes } from '@memdb/protocol';
-import { type BackUpOptions, type BackUpResult, backUp } from '../../src/backup/back-up.js';
+import type { PartOptions } from '../../src/backup/contents/restore-part.js';
 import type { Decryption } from '../../src/backup/history/age.js';
 import { DirectoryStore } from '../../src/backup/history/directory-store.js';
 import { History, type PointChoice, type Target } from '../../src/backup/history/history.js';
@@ -11,8 +11,8 @@ import {
   type RestoreResult,
   restoreApplication,
   restoreBackup,
-} from '../../src/backup/restore-backup.js';
-import type { PartOptions } from '../../src/backup/restore-part.js';
+} from '../../src/backup/restore/restore-backup.js';
+import { type BackUpOptions, type BackUpResult, backUp } from '../../src/backup/take/back-up.js';
 import { addressIn } from '../../src/migrate/key-address.js';
 import { scanDatabase } from '../../src/migrate/target/scan-database.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../src/model/database-prefix.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
+import { RestorePart } from '../../src/backup/contents/restore-part.js';
 import { manifestName, type RestorePoint } from '../../src/backup/history/restore-point.js';
-import { RestorePart } from '../../src/backup/restore-part.js';
 import { ObjectStoreError } from '../../src/ports/object-store.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';

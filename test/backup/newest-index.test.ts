@@ -1,7 +1,7 @@
 import { byteText, keyHash, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { BackupContents } from '../../src/backup/backup-contents.js';
+import { BackupContents } from '../../src/backup/contents/backup-contents.js';
 import type { LocalBackup } from '../../src/backup/local-backup.js';
 import { Spool } from '../../src/backup/spool.js';
 import { contentHash } from '../../src/model/content-hash.js';

@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import type { RestoreResult } from '../../src/backup/restore-backup.js';
+import type { RestoreResult } from '../../src/backup/restore/restore-backup.js';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';

@@ -2,7 +2,7 @@ import { type Client, createClient, MemDbError } from '@memdb/client';
 import { byteText, decodeResp, type RespValue, textBytes } from '@memdb/protocol';
 import test from 'ava';
 import { type BackupManifest, readManifest } from '../../src/backup/backup-manifest.js';
-import { takeBackup } from '../../src/backup/take-backup.js';
+import { takeBackup } from '../../src/backup/take/take-backup.js';
 import { partsOf } from '../../src/migrate/collection-part.js';
 import { addressIn } from '../../src/migrate/key-address.js';
 import { KeyWriter } from '../../src/migrate/target/key-writer.js';

@@ -1,9 +1,9 @@
 import { type Client, createClient, type NodeSnapshot } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { BackupContents } from '../../src/backup/backup-contents.js';
-import { restoreMarginOf } from '../../src/backup/raise-stamps.js';
-import { takeBackup } from '../../src/backup/take-backup.js';
+import { BackupContents } from '../../src/backup/contents/backup-contents.js';
+import { takeBackup } from '../../src/backup/take/take-backup.js';
+import { restoreMarginOf } from '../../src/migrate/target/raise-stamps.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';

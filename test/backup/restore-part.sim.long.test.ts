@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type PartOptions, RestorePart } from '../../src/backup/restore-part.js';
+import { type PartOptions, RestorePart } from '../../src/backup/contents/restore-part.js';
 import { intercepted } from '../harness/support/intercepted-client.js';
 import { BackupStage } from './backup-stage.js';
 

@@ -1,7 +1,7 @@
 import test from 'ava';
-import { restoreMarginOf } from '../../src/backup/raise-stamps.js';
-import { RestorePart } from '../../src/backup/restore-part.js';
-import { applySettings } from '../../src/backup/restore-settings.js';
+import { RestorePart } from '../../src/backup/contents/restore-part.js';
+import { applySettings } from '../../src/backup/restore/restore-settings.js';
+import { restoreMarginOf } from '../../src/migrate/target/raise-stamps.js';
 import { intercepted } from '../harness/support/intercepted-client.js';
 import { BackupStage, stopAt } from './backup-stage.js';
 

@@ -1,7 +1,7 @@
 import { encodeTopology } from '@memdb/protocol';
 import test from 'ava';
-import { salvageLogs } from '../../src/backup/salvage-logs.js';
 import { salvageShortfalls } from '../../src/backup/salvaged-text.js';
+import { salvageLogs } from '../../src/backup/take/salvage-logs.js';
 import { EPOCH_META } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { segmentPath } from '../../src/storage/log/segment-header.js';

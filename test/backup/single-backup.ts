@@ -1,6 +1,6 @@
 import type { BackupManifest } from '../../src/backup/backup-manifest.js';
 import type { LocalBackup } from '../../src/backup/local-backup.js';
-import { type RestoreOptions, type RestoreResult, restoreBackup } from '../../src/backup/restore-backup.js';
+import { type RestoreOptions, type RestoreResult, restoreBackup } from '../../src/backup/restore/restore-backup.js';
 import { Spool } from '../../src/backup/spool.js';
 import { verifyFiles } from '../../src/backup/verify-backup.js';
 import type { Disk } from '../../src/ports/disk.js';

@@ -7,9 +7,9 @@ import {
   MANIFEST_FILE,
   readManifest,
 } from '../../src/backup/backup-manifest.js';
-import type { RestoreResult } from '../../src/backup/restore-backup.js';
-import type { ExistingKeysPolicy } from '../../src/backup/restore-counters.js';
-import { type BackupResult, takeBackup } from '../../src/backup/take-backup.js';
+import type { RestoreResult } from '../../src/backup/restore/restore-backup.js';
+import type { ExistingKeysPolicy } from '../../src/backup/restore/restore-counters.js';
+import { type BackupResult, takeBackup } from '../../src/backup/take/take-backup.js';
 import { damageIn, readSegment, verifyFiles } from '../../src/backup/verify-backup.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { hashedKey } from '../harness/simulator/checks/hashed-key.js';

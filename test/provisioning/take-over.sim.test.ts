@@ -1,5 +1,5 @@
-import { RestorePart } from '../../src/backup/restore-part.js';
-import { applySettings } from '../../src/backup/restore-settings.js';
+import { RestorePart } from '../../src/backup/contents/restore-part.js';
+import { applySettings } from '../../src/backup/restore/restore-settings.js';
 import { KeyRing } from '../../src/config/key-ring.js';
 import { Rights } from '../../src/model/rights.js';
 import { staged } from '../client/support/staged.js';

@@ -1,6 +1,6 @@
 import { parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { ReadProgress } from '../../backup/backup-logs.js';
+import type { ReadProgress } from '../../backup/contents/backup-logs.js';
 import { decryptionWith, looksLikeIdentity } from '../../backup/history/age.js';
 import { DirectoryStore } from '../../backup/history/directory-store.js';
 import type { PointChoice, Target } from '../../backup/history/history.js';

@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
-import { type BackUpResult, backUp } from '../../backup/back-up.js';
 import { encryptionTo } from '../../backup/history/age.js';
 import type { Retention } from '../../backup/history/prune.js';
+import { type BackUpResult, backUp } from '../../backup/take/back-up.js';
 import { describeDatabase } from '../../model/database-names.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { ExitCode } from '../../terminal/cli-error.js';

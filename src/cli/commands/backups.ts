@@ -1,13 +1,13 @@
 import { type Command, Option } from 'commander';
-import { keysOfPoint } from '../../backup/back-up.js';
-import { BackupContents } from '../../backup/backup-contents.js';
 import { type KeysByDatabase, totalKeys } from '../../backup/backup-manifest.js';
+import { BackupContents } from '../../backup/contents/backup-contents.js';
 import { type DamagedPoint, History } from '../../backup/history/history.js';
 import { prune, type Retention } from '../../backup/history/prune.js';
 import { verifyObjects, withLocalBackup } from '../../backup/history/read-restore-point.js';
 import { partsOf, type RestorePoint } from '../../backup/history/restore-point.js';
 import { type Side, sideOf } from '../../backup/history/sides.js';
 import { describeTorn, salvageShortfalls } from '../../backup/salvaged-text.js';
+import { keysOfPoint } from '../../backup/take/back-up.js';
 import { describeDamage } from '../../backup/verify-backup.js';
 import { type DatabaseOwners, databaseName, ownedAs } from '../../model/database-names.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';

@@ -1,6 +1,6 @@
 import { MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
-import type { CounterValue } from '../../backup/counter-totals.js';
+import type { CounterValue } from '../../backup/contents/counter-totals.js';
 import type { Entry } from '../../migrate/entry.js';
 import { exportRdb, RDB_READERS } from '../../migrate/files/export-rdb.js';
 import { entryToJson } from '../../migrate/files/json-lines.js';

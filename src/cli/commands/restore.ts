@@ -1,5 +1,6 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import { type PartOptions, RestorePart } from '../../backup/contents/restore-part.js';
 import { History } from '../../backup/history/history.js';
 import { withLocalBackup } from '../../backup/history/read-restore-point.js';
 import {
@@ -7,10 +8,9 @@ import {
   type RestoreResult,
   restoreApplication,
   restoreBackup,
-} from '../../backup/restore-backup.js';
-import type { ExistingKeysPolicy } from '../../backup/restore-counters.js';
-import { type PartOptions, RestorePart } from '../../backup/restore-part.js';
-import { settingCommands } from '../../backup/restore-settings.js';
+} from '../../backup/restore/restore-backup.js';
+import type { ExistingKeysPolicy } from '../../backup/restore/restore-counters.js';
+import { settingCommands } from '../../backup/restore/restore-settings.js';
 import { describeSalvageLosses } from '../../backup/salvaged-text.js';
 import { Omissions } from '../../migrate/omissions.js';
 import { readSizeLimits } from '../../migrate/target/size-limits.js';

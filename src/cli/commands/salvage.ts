@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { BackupContents } from '../../backup/backup-contents.js';
-import { type SalvageResult, type SalvageSource, salvageLogs } from '../../backup/salvage-logs.js';
+import { BackupContents } from '../../backup/contents/backup-contents.js';
 import { describeSalvageLosses } from '../../backup/salvaged-text.js';
 import { withSpool } from '../../backup/spool.js';
+import { type SalvageResult, type SalvageSource, salvageLogs } from '../../backup/take/salvage-logs.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { type DatabaseOwners, databaseName } from '../../model/database-names.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';

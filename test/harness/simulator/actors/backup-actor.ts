@@ -1,12 +1,12 @@
 import { type Client, MemDbError } from '@memdb/client';
-import { backUp } from '../../../../src/backup/back-up.js';
-import { BackupContents } from '../../../../src/backup/backup-contents.js';
+import { BackupContents } from '../../../../src/backup/contents/backup-contents.js';
+import { RestorePart } from '../../../../src/backup/contents/restore-part.js';
 import { DirectoryStore } from '../../../../src/backup/history/directory-store.js';
 import { History, type Target } from '../../../../src/backup/history/history.js';
 import { withLocalBackup } from '../../../../src/backup/history/read-restore-point.js';
 import { manifestName, partsOf, type RestorePoint } from '../../../../src/backup/history/restore-point.js';
 import type { LocalBackup } from '../../../../src/backup/local-backup.js';
-import { RestorePart } from '../../../../src/backup/restore-part.js';
+import { backUp } from '../../../../src/backup/take/back-up.js';
 import { damageIn } from '../../../../src/backup/verify-backup.js';
 import { KeyWriter } from '../../../../src/migrate/target/key-writer.js';
 import { ObjectStoreError } from '../../../../src/ports/object-store.js';

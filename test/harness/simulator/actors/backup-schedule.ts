@@ -1,7 +1,7 @@
-import type { BackUpOptions } from '../../../../src/backup/back-up.js';
 import { History, type Target } from '../../../../src/backup/history/history.js';
 import type { Retention } from '../../../../src/backup/history/prune.js';
 import { holdName, partsOf, type RestorePoint } from '../../../../src/backup/history/restore-point.js';
+import type { BackUpOptions } from '../../../../src/backup/take/back-up.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { BackupBucket } from './backup-bucket.js';
 

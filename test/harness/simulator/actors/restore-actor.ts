@@ -1,10 +1,10 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { byteText, capabilitiesOf, databaseOfBytes } from '@memdb/protocol';
-import { backUp } from '../../../../src/backup/back-up.js';
+import { RestorePart } from '../../../../src/backup/contents/restore-part.js';
 import { History, type Target } from '../../../../src/backup/history/history.js';
 import { withLocalBackup } from '../../../../src/backup/history/read-restore-point.js';
-import { type BackupSource, restoreBackup } from '../../../../src/backup/restore-backup.js';
-import { RestorePart } from '../../../../src/backup/restore-part.js';
+import { type BackupSource, restoreBackup } from '../../../../src/backup/restore/restore-backup.js';
+import { backUp } from '../../../../src/backup/take/back-up.js';
 import type { KeyEntry } from '../../../../src/migrate/entry.js';
 import { addressIn } from '../../../../src/migrate/key-address.js';
 import { errorOf, listOf, textOf, type Words } from '../../../../src/migrate/replies.js';

@@ -1,12 +1,12 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { clusterLocks } from '@memdb/client/tools';
 import { partitionOfHash, type WireTopology } from '@memdb/protocol';
-import { backUp } from '../../../../../src/backup/back-up.js';
-import { BackupContents } from '../../../../../src/backup/backup-contents.js';
+import { BackupContents } from '../../../../../src/backup/contents/backup-contents.js';
 import { History, type Target } from '../../../../../src/backup/history/history.js';
 import { withLocalBackup } from '../../../../../src/backup/history/read-restore-point.js';
-import { restoreMarginOf } from '../../../../../src/backup/raise-stamps.js';
+import { backUp } from '../../../../../src/backup/take/back-up.js';
 import type { Loss } from '../../../../../src/cluster/reconfiguration/promotion.js';
+import { restoreMarginOf } from '../../../../../src/migrate/target/raise-stamps.js';
 import { rootKeyOf } from '../../../../../src/model/root-keys.js';
 import { Applications } from '../../../../../src/provisioning/applications.js';
 import { CliError } from '../../../../../src/terminal/cli-error.js';

@@ -1,0 +1,173 @@
+import { SerialContent, viewOf } from '@memdb/protocol';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import type { Entry } from '../../collections/entry.js';
+import type { KeyEntry } from '../../migrate/entry.js';
+import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
+import { databaseOfBytes } from '../../model/database-prefix.js';
+import { timesOfRoot } from '../../model/field-times.js';
+import { isLibrariesKey } from '../../model/libraries-key.js';
+import { isEntryKind, RecordKind } from '../../model/record.js';
+import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
+import { type KeysByDatabase, totalKeys } from '../backup-manifest.js';
+import { type LocalBackup, segmentsOf } from '../local-backup.js';
+import { changedFileError } from '../verify-backup.js';
+import { BackupLogs, type ReadProgress } from './backup-logs.js';
+import { CounterTotals, type SavedCounter } from './counter-totals.js';
+import { DatabaseSnapshot } from './database-snapshot.js';
+import { HashGroups } from './hash-groups.js';
+import { NewestIndex } from './newest-index.js';
+import { RestorePart } from './restore-part.js';
+import { hasAllPages, openRoot, partsOfCollection } from './root-elements.js';
+
+const INDEX_BYTES_MAX: number = 32 * 1024 * 1024;
+
+export interface ContentsOptions {
+  /** Default: all of the backup. */
+  readonly part?: RestorePart;
+  /** Returns the current Unix time in milliseconds, to detect expired values. */
+  readonly nowMs: () => number;
+  /** How much of the index stays in memory while the logs are read. */
+  readonly indexBytesMax?: number;
+  /** Returns the listener for one pass over the backup. `doing` is a word for that pass. */
+  readonly progressOf?: ((doing: string) => ReadProgress) | undefined;
+  /** Sees all that `entries` will yield, which saves a pass. */
+  readonly onEntry?: ((entry: KeyEntry) => void) | undefined;
+}
+
+export interface BackupCounts {
+  /** The number of keys whose value has not expired. */
+  readonly keys: number;
+  /** The same, by the database that has them in the backup. */
+  readonly databases: KeysByDatabase;
+  readonly deleted: number;
+  readonly expired: number;
+  /** The number of collections and atomic databases that are not whole. They are not among `keys`. */
+  readonly torn: number;
+  /** The number of counters that are not 0. */
+  readonly counters: number;
+}
+
+/** The newest version of every key and counter in a part of a backup (docs/design/backup-format.md#restoring). */
+export class BackupContents {
+  readonly logs: BackupLogs;
+  readonly counts: BackupCounts;
+  /** In the order of their numbers. */
+  readonly atomicDatabases: DatabaseSnapshot[] = [];
+  /** The parts of the hash that holds the libraries of functions. */
+  readonly libraries: KeyEntry[] = [];
+  /** The stored keys of the collections and atomic databases that are not whole. */
+  readonly torn: Uint8Array[] = [];
+  readonly #part: RestorePart;
+  readonly #nowMs: () => number;
+  readonly #totals: CounterTotals;
+  /** For each file, a bit for each record: whether it is to be restored. */
+  readonly #chosen: readonly Uint8Array[];
+
+  constructor(backup: LocalBackup, options: ContentsOptions) {
+    const { part = new RestorePart(), indexBytesMax = INDEX_BYTES_MAX, nowMs, progressOf } = options;
+    const logBytes = segmentsOf(backup).reduce((sum, { bytes }) => sum + bytes, 0);
+    const index = new NewestIndex(new HashGroups(logBytes, indexBytesMax, backup.spool));
+    this.#totals = new CounterTotals(new HashGroups(logBytes, indexBytesMax, backup.spool), part);
+    this.#part = part;
+    this.#nowMs = nowMs;
+    this.logs = new BackupLogs(
+      backup,
+      (record, file) => {
+        if (isEntryKind(record.kind) || record.kind === RecordKind.register) this.#totals.add(record, file);
+        else if (part.hasStoredKey(record.bytes, record.keyStart, record.keyLength)) index.add(record, file);
+      },
+      progressOf?.('read'),
+    );
+    this.#chosen = this.logs.files.map(({ records }) => new Uint8Array(Math.ceil(records / 8)));
+    let [deleted, counters] = [0, 0];
+    index.eachNewest(
+      this.logs,
+      ({ content, file, ordinal }) => {
+        if (content === SerialContent.value) this.#chosen[file][ordinal >> 3] |= 1 << (ordinal & 7);
+        else deleted++;
+      },
+      progressOf?.('indexed'),
+    );
+    for (const _ of this.counters()) counters++;
+    const { databases, expired } = this.#takeStock(options);
+    this.counts = { keys: totalKeys(databases), databases, deleted, expired, torn: this.torn.length, counters };
+  }
+
+  counters(): Generator<SavedCounter, void> {
+    return this.#totals.values(this.logs, this.#nowMs());
+  }
+
+  /** The keys of the databases 0 to 15 that have not expired by now, in the database that gets them. */
+  *entries(): Generator<KeyEntry, void> {
+    for (const { record, file } of this.#chosenRecords())
+      if (!this.#hasExpired(record)) for (const entry of this.#entriesOf(record, file)) yield this.#part.place(entry);
+  }
+
+  /** Counts the keys, and sets aside each record that is not for `entries`. */
+  #takeStock({ onEntry, progressOf }: ContentsOptions): Pick<BackupCounts, 'databases' | 'expired'> {
+    const databases: Record<number, number> = {};
+    let expired = 0;
+    for (const { record, file, ordinal } of this.#chosenRecords(progressOf?.('counted'))) {
+      const hasExpired = this.#hasExpired(record);
+      if (hasExpired) expired++;
+      if (hasExpired || this.#setAside(record, file)) {
+        this.#chosen[file][ordinal >> 3] &= ~(1 << (ordinal & 7));
+        continue;
+      }
+      const database = databaseOfBytes(record.key, 0, record.key.length);
+      databases[database] = (databases[database] ?? 0) + 1;
+      if (onEntry !== undefined) for (const entry of this.#entriesOf(record, file)) onEntry(this.#part.place(entry));
+    }
+    for (const snapshot of this.atomicDatabases.sort((one, other) => one.number - other.number)) {
+      const count = snapshot.count(this.#nowMs());
+      if (count.keys > 0) databases[snapshot.number] = count.keys;
+      expired += count.expired;
+    }
+    return { databases, expired };
+  }
+
+  /** Notes an atomic database, the libraries, or a collection that is not whole. False for any other record. */
+  #setAside(record: DescribedRecord, file: number): boolean {
+    const { key, value, serial } = record;
+    if (serial?.hasRoot !== true) return isLibrariesKey(key);
+    const source = this.logs.pages.sourceFor(this.logs.files[file].log);
+    const database = atomicDatabaseOfRoot(key);
+    if (!hasAllPages(value, source)) this.torn.push(key.slice());
+    else if (isLibrariesKey(key)) this.libraries.push(...this.#entriesOf(record, file));
+    else {
+      const content = database === undefined ? undefined : openRoot(value, source);
+      if (database === undefined || !(content instanceof AtomicDatabase)) return false;
+      if (content.isRestoring) this.torn.push(key.slice());
+      else this.atomicDatabases.push(new DatabaseSnapshot(database, value.slice(), source, this.#part));
+    }
+    return true;
+  }
+
+  #hasExpired({ expiresAtMs }: DescribedRecord): boolean {
+    return expiresAtMs !== undefined && expiresAtMs <= this.#nowMs();
+  }
+
+  #entriesOf({ key, value, expiresAtMs, serial }: DescribedRecord, file: number): Iterable<KeyEntry> {
+    if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
+    const keys = openRoot(value, this.logs.pages.sourceFor(this.logs.files[file].log));
+    const keyMs = timesOfRoot(viewOf(value), 0)?.keyMs ?? expiresAtMs;
+    return partsOfCollection({ key: key.slice(), expiresAtMs: keyMs || undefined }, keys.get('') as Entry);
+  }
+
+  /** Reads only the files that have a chosen record. */
+  *#chosenRecords(onRead?: ReadProgress): Generator<{ record: DescribedRecord; file: number; ordinal: number }, void> {
+    let doneBytes = 0;
+    for (const [file, bits] of this.#chosen.entries()) {
+      const { segment, records } = this.logs.files[file];
+      onRead?.(doneBytes, this.logs.bytes);
+      doneBytes += segment.bytes;
+      if (bits.every((byte) => byte === 0)) continue;
+      const cursor = this.logs.open(file);
+      while (cursor.next()) {
+        const { ordinal } = cursor;
+        if (bits[ordinal >> 3] & (1 << (ordinal & 7))) yield { record: cursor.describe(), file, ordinal };
+      }
+      if (cursor.ordinal + 1 !== records) throw changedFileError(segment.file, cursor.end);
+    }
+  }
+}

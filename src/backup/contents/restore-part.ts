@@ -1,0 +1,178 @@
+import type { WireApplication } from '@memdb/protocol';
+import { byteText, keyPrefixOf, ownerOfDatabase } from '@memdb/protocol';
+import type { KeyEntry } from '../../migrate/entry.js';
+import { addressIn, placeOf, requireDatabase } from '../../migrate/key-address.js';
+import { type DatabaseOwners, describeDatabase } from '../../model/database-names.js';
+import { databaseOfBytes, isAtomicDatabase, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import { DatabaseRange } from '../../model/database-range.js';
+import { isLibrariesKey } from '../../model/libraries-key.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
+
+export interface ApplicationPart {
+  /** As the backup has it. */
+  readonly saved: WireApplication;
+  /** Its first database in the cluster. */
+  readonly first: number;
+  /** As the cluster has it; undefined if the restore must enter it. */
+  readonly held?: WireApplication | undefined;
+}
+
+export interface PartOptions {
+  readonly database?: number | undefined;
+  /** The database that gets the keys of `database`. */
+  readonly as?: number | undefined;
+  readonly prefix?: string | undefined;
+  /** With it, `database` and `as` are numbers of its Redis store, and `prefix` is a part of the names that it uses. */
+  readonly application?: ApplicationPart | undefined;
+  /** The applications of the backup, for messages. */
+  readonly owners?: DatabaseOwners;
+}
+
+/** Which keys of a backup are restored, and where to. */
+export class RestorePart {
+  /** The applications by which messages name the databases that get keys. */
+  readonly owners: DatabaseOwners;
+  /** Its number in the cluster of the backup; undefined for all databases. */
+  readonly database: number | undefined;
+  /** The database of the cluster that gets its keys, if one is chosen. */
+  readonly as: number | undefined;
+  readonly prefix: string;
+  readonly isWhole: boolean;
+  /** Whether the keys go into another database. */
+  readonly isMoved: boolean;
+  readonly application: PartOptions['application'];
+  readonly #prefixBytes: Buffer;
+  readonly #prefixText: string;
+
+  /** Throws `CliError` if the options do not go together. */
+  constructor({ database, as, prefix, application, owners }: PartOptions = {}) {
+    if (as !== undefined && database === undefined)
+      throw usage('--as needs --database, which names the database in the backup');
+    if (
+      !application &&
+      as !== undefined &&
+      database !== undefined &&
+      isAtomicDatabase(as) !== isAtomicDatabase(database)
+    ) {
+      const range = isAtomicDatabase(database)
+        ? `atomic, so --as takes one from ${PARTITIONED_DATABASES} on`
+        : `not atomic, so --as takes one below ${PARTITIONED_DATABASES}`;
+      throw usage(`database ${database} is ${range}`);
+    }
+    // A script with an unset variable must not restore everything.
+    if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
+    this.prefix = prefix ?? '';
+    this.isWhole = database === undefined && prefix === undefined && application === undefined;
+    this.application = application;
+    this.isMoved = as !== undefined && as !== database;
+    if (application === undefined) {
+      this.database = database;
+      this.as = as;
+      this.owners = this.isMoved ? undefined : owners;
+    } else {
+      const { saved, first, held = saved } = application;
+      const [source, target] = [new DatabaseRange(saved.first, saved.count), new DatabaseRange(first, held.count)];
+      this.database =
+        database === undefined ? undefined : requireDatabase(source, database, ' in this backup', saved.name);
+      this.as =
+        database === undefined
+          ? undefined
+          : requireDatabase(target, as ?? database, ': choose another with --as', saved.name);
+      this.owners = [{ ...held, first }];
+    }
+    this.#prefixBytes = Buffer.from(this.prefixIn(0));
+    this.#prefixText = byteText(Buffer.from(this.prefix));
+  }
+
+  prefixIn(database: number): string {
+    const { application, prefix } = this;
+    return application !== undefined && database === 0 ? keyPrefixOf(application.saved.name) + prefix : prefix;
+  }
+
+  /** The databases of the cluster that the options name. */
+  get targets(): number[] {
+    const { application, database } = this;
+    if (application !== undefined && database === undefined && this.prefix === '')
+      return [
+        0,
+        ...new DatabaseRange(
+          application.first,
+          Math.min(application.saved.count, (application.held ?? application.saved).count),
+        ).databases,
+      ];
+    return database === undefined ? [] : [this.targetOf(database)];
+  }
+
+  /** For a database of the backup. */
+  hasDatabase(database: number): boolean {
+    if (this.application === undefined || this.database !== undefined) return (this.database ?? database) === database;
+    return database === 0 || ownerOfDatabase([this.application.saved], database) !== undefined;
+  }
+
+  /** Whether a key of the log is in the part. The root of an atomic database is if some of its keys may be. Hot path. */
+  hasStoredKey(bytes: Uint8Array, start: number, length: number): boolean {
+    if (this.isWhole) return true;
+    const database = databaseOfBytes(bytes, start, length);
+    if (!this.hasDatabase(database) || isLibrariesKey(bytes, start, length)) return false;
+    return (
+      this.#prefixBytes.length === 0 ||
+      isAtomicDatabase(database) ||
+      this.#begins(placeOf({ key: bytes.subarray(start, start + length) }).name)
+    );
+  }
+
+  /** For a name in an atomic database, with one character for each byte. */
+  hasName(name: string): boolean {
+    return name.startsWith(this.#prefixText);
+  }
+
+  /** Counters belong to database 0, and no other can take them. */
+  get mayHaveCounters(): boolean {
+    return (this.database ?? 0) === 0 && !this.isMoved;
+  }
+
+  hasCounter(name: Uint8Array): boolean {
+    return this.mayHaveCounters && this.#begins(name);
+  }
+
+  targetOf(database: number): number {
+    const { application } = this;
+    return application !== undefined && this.as === undefined && database !== 0
+      ? database - application.saved.first + application.first
+      : (this.as ?? database);
+  }
+
+  /** An entry of the databases 0 to 15, in the database that gets it. */
+  place(entry: KeyEntry): KeyEntry {
+    if (!this.isMoved) return entry;
+    const { database, name } = placeOf(entry);
+    const address = addressIn(this.targetOf(database), name);
+    if (name.length > 0 ? placeOf(address).database === this.as : this.as !== 0) return { ...entry, ...address };
+    const message = `nothing is restored, because database 0 cannot have a key named ${showValue(name)}; give --as another database`;
+    throw new CliError('limit-exceeded', ExitCode.failed, message);
+  }
+
+  /** Names the keys of the part in one database, or in all. */
+  describe(database: number | undefined): string {
+    const keys = this.prefix === '' ? 'keys' : `keys that begin with ${showValue(Buffer.from(this.prefix))}`;
+    if (database !== undefined) return `${keys} in ${this.describeTarget(database)}`;
+    return this.application === undefined ? keys : `${keys} of the application ${this.application.saved.name}`;
+  }
+
+  describeTarget(database: number): string {
+    const { application, owners } = this;
+    return application && database === 0
+      ? `${application.saved.name}'s main store`
+      : describeDatabase(owners, database);
+  }
+
+  #begins(name: Uint8Array): boolean {
+    const prefix = this.#prefixBytes;
+    return prefix.length === 0 || prefix.compare(name, 0, Math.min(name.length, prefix.length)) === 0;
+  }
+}
+
+function usage(message: string): CliError {
+  return new CliError('usage', ExitCode.usage, message);
+}

@@ -1,0 +1,86 @@
+import { Namespace, textBytes } from '@memdb/protocol';
+import { EXPIRY_TOLERANCE_MS } from '../../migrate/codecs/differences.js';
+import type { KeyEntry } from '../../migrate/entry.js';
+import type { KeyAddress } from '../../migrate/key-address.js';
+import { CollectionError } from '../../migrate/target/key-commands.js';
+import type { ReadKey, ReadOptions } from '../../migrate/target/read-key.js';
+import { openKeys } from '../../migrate/target/whole-keys.js';
+import { nameHash } from '../../model/record.js';
+
+/** What a cluster has of a backup's key. */
+export type Finding = 'same' | 'differs' | 'missing' | 'expired';
+
+/** A key with a hash of its type and content, so that one of any size can be compared. Expiries and consumer groups do not count. */
+class Digest implements KeyAddress {
+  readonly key: Uint8Array;
+  readonly database: number | undefined;
+  sum = 0;
+  /** When the key expires, or its last field does. */
+  endsAtMs = 0;
+  /** Fields that expire by then do not count. */
+  readonly horizonMs: number;
+  #elements = 0;
+
+  constructor({ key, database }: KeyAddress, horizonMs: number) {
+    this.key = Buffer.from(key);
+    this.database = database;
+    this.horizonMs = horizonMs;
+  }
+
+  add(entry: KeyEntry): void {
+    const keyMs = entry.expiresAtMs ?? Number.POSITIVE_INFINITY;
+    if (entry.kind === 'key' || entry.type !== 'hash') this.endsAtMs = keyMs;
+    if (entry.kind === 'key') {
+      this.sum = nameHash(Namespace.key, entry.value, 1);
+      return;
+    }
+    const { type, elements } = entry;
+    for (const element of elements) {
+      const fieldMs = type === 'hash' && element.length > 2 ? Number(element[2]) : Number.POSITIVE_INFINITY;
+      this.endsAtMs = Math.max(this.endsAtMs, Math.min(keyMs, fieldMs));
+      if (fieldMs <= this.horizonMs) continue;
+      const words = [type, type === 'list' ? this.#elements++ : 0, type === 'hash' ? element.slice(0, 2) : element];
+      this.sum = (this.sum + nameHash(Namespace.key, textBytes(JSON.stringify(words)), 1)) >>> 0;
+    }
+  }
+}
+
+/** Reads the keys of a backup from the cluster, and compares them. */
+export async function readBack(
+  entries: Iterable<KeyEntry>,
+  options: ReadOptions,
+  onKey: (address: KeyAddress, finding: Finding) => void,
+): Promise<void> {
+  // The clocks of the nodes may be a little ahead.
+  const horizonMs = (): number => options.nowMs() + EXPIRY_TOLERANCE_MS;
+  function* digests(): Generator<Digest, void> {
+    let digest: Digest | undefined;
+    for (const entry of entries) {
+      digest ??= new Digest(entry, horizonMs());
+      digest.add(entry);
+      if (entry.kind === 'collection' && entry.hasMore) continue;
+      yield digest;
+      digest = undefined;
+    }
+  }
+  for await (const [address, stored] of openKeys(options, digests())) {
+    const saved = address as Digest;
+    if (stored === undefined) onKey(saved, saved.endsAtMs <= horizonMs() ? 'expired' : 'missing');
+    else onKey(saved, (await isSame(saved, stored)) ? 'same' : 'differs');
+  }
+}
+
+/** A collection that a client changes while it is read differs. */
+async function isSame(saved: Digest, stored: NonNullable<ReadKey> | CollectionError): Promise<boolean> {
+  const digest = new Digest(saved, saved.horizonMs);
+  try {
+    if (stored instanceof CollectionError) throw stored;
+    if (stored.kind !== 'opened') digest.add(stored);
+    else for await (const part of stored.parts) digest.add(part);
+  } catch (error) {
+    // A database that another restore has emptied must not pass for one whose keys differ.
+    if (!(error instanceof CollectionError) || /^(LOADING|NOPERM)/.test(error.message)) throw error;
+    return false;
+  }
+  return digest.sum === saved.sum;
+}

@@ -1,0 +1,77 @@
+import type { ScratchFile } from '../../ports/scratch-file.js';
+import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import { type BackupManifest, type KeysByDatabase, requireSameCluster } from '../backup-manifest.js';
+import { topologyOf } from '../cluster-snapshot.js';
+import { BackupContents } from '../contents/backup-contents.js';
+import type { ReadProgress } from '../contents/backup-logs.js';
+import { History } from '../history/history.js';
+import { type Pruned, prune, type Retention } from '../history/prune.js';
+import type { RestorePoint } from '../history/restore-point.js';
+import { withSpool } from '../spool.js';
+import { verifyFiles } from '../verify-backup.js';
+import { addRestorePoint, beginHistory, type RestorePointOptions } from './add-restore-point.js';
+import { type BackupResult, TooFewKeys, takeBackup } from './take-backup.js';
+
+export interface BackUpOptions extends RestorePointOptions {
+  readonly keep?: Retention | undefined;
+  /** Reports progress while the keys of an older release's backup are counted. */
+  readonly onRead?: ReadProgress;
+  /** Opens the temporary file for that count. */
+  readonly openSpool: () => ScratchFile;
+}
+
+export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint> {
+  /** Set in a target with restore points, unless pruning has failed. */
+  readonly pruned?: Pruned;
+  readonly pruneFailure?: string;
+}
+
+/**
+ * Backs a cluster up: as a new restore point, or in place of the single backup of a directory that has none and is asked
+ * for none. A single backup is never replaced by one with under half of a database's keys, or by one that lacks a database;
+ * both then become restore points.
+ */
+export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
+  const { client, target, keep, encryption, isFull, nowMs, onWarning } = options;
+  const { disk, name } = target;
+  const found = await History.read(target);
+  const newest = await found.newestReadable();
+  requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, name);
+  checkEncryption(options, newest);
+  for (const warning of found.warnings) onWarning(warning);
+  const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options) };
+  if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {
+    try {
+      return await takeBackup({ ...options, disk, directory: name, formerKeys: former?.keys });
+    } catch (error) {
+      if (!(error instanceof TooFewKeys)) throw error;
+    }
+  }
+  const result = await addRestorePoint(options, await beginHistory(options, found, former));
+  const pruning = await prune(target, keep, nowMs(), onWarning).then(
+    (pruned) => ({ pruned }),
+    (error: unknown) => ({ pruneFailure: messageOf(error) }),
+  );
+  return { ...result, ...pruning };
+}
+
+/** The manifest of an older release has no counts, so the keys of its backup are counted by reading it. */
+export async function keysOfPoint(
+  { single, target }: History,
+  point: RestorePoint,
+  { onRead, openSpool }: Pick<BackUpOptions, 'onRead' | 'openSpool'>,
+): Promise<KeysByDatabase | undefined> {
+  if (point.keys !== undefined || single === undefined || target.disk === undefined) return point.keys;
+  const backup = { disk: target.disk, directory: target.name, manifest: verifyFiles(target.disk, single) };
+  const options = { nowMs: () => Date.parse(single.begun), progressOf: onRead && (() => onRead) };
+  return withSpool(openSpool, (spool) => new BackupContents({ ...backup, spool }, options).counts.databases);
+}
+
+function checkEncryption({ target, encryption, onWarning }: BackUpOptions, newest: RestorePoint | undefined): void {
+  if (newest === undefined || newest.recipients.length > 0 === (encryption !== undefined)) return;
+  if (encryption === undefined) {
+    const message = `the backups in ${target.name} are encrypted, and this one would not be. Add --encrypt-to ${newest.recipients.join(',')}, or name another target`;
+    throw new CliError('encryption-needed', ExitCode.failed, message);
+  }
+  onWarning(`the earlier backups in ${target.name} are not encrypted, and stay so until they are pruned`);
+}

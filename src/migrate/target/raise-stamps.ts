@@ -1,0 +1,47 @@
+import type { Client } from '@memdb/client';
+import { MemDbError } from '@memdb/client';
+import { counterJumpMaxOf } from '../../cluster/reconfiguration/promotion.js';
+import { CLIENT_COUNTER_JUMP_MAX } from '../../model/lamport-clock.js';
+import { withRetries } from './attempt.js';
+import { STAGING_PREFIX } from './staged-collection.js';
+
+/** What the old cluster may have given out since its backup: four months of 100,000 stamps a second. */
+const RUNNING_MARGIN: number = 2 ** 40;
+/** A promotion skips up to 131 node numbers, and new nodes join before the next. */
+const FURTHER_NODE_NUMBERS = 200;
+const STEPS_IN_FLIGHT = 64;
+
+/** By how much a restored cluster's stamps pass those of its backup. The old cluster went on, and may have been promoted twice. */
+export function restoreMarginOf(highestNodeNumber: number): number {
+  return (
+    RUNNING_MARGIN + counterJumpMaxOf(highestNodeNumber) + counterJumpMaxOf(highestNodeNumber + FURTHER_NODE_NUMBERS)
+  );
+}
+
+/** Moves the cluster's Lamport clocks past `goal`, so that fencing tokens keep growing. */
+export async function raiseStamps(client: Client, goal: number, timeoutMs: number): Promise<void> {
+  const { session } = client;
+  // Serial reads of one key all go to the same node.
+  const ask = (): Promise<unknown> =>
+    client.contains(STAGING_PREFIX, { timeoutMs, consistency: 'serial' }).catch((error: unknown) => {
+      // A node takes the counter before it checks the rights.
+      if (!(error instanceof MemDbError && error.code === 'not-permitted')) throw error;
+    });
+  const step = (): Promise<unknown> => {
+    // A node takes only a counter that is near its own. It passes the counter on to its peers.
+    session.observe(session.token + CLIENT_COUNTER_JUMP_MAX / 2);
+    return ask();
+  };
+  for (let steps = STEPS_IN_FLIGHT; session.token <= goal; ) {
+    await withRetries(ask);
+    const reached = session.token;
+    const outcomes = await Promise.allSettled(Array.from({ length: steps }, step));
+    if (outcomes.every(({ status }) => status === 'fulfilled')) continue;
+    if (steps === 1) await withRetries(ask);
+    else {
+      // The steps that went to a node which has failed are too far for the next one.
+      session.counter = reached;
+      steps = Math.floor(steps / 8);
+    }
+  }
+}
