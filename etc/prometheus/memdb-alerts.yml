@@ -136,6 +136,11 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "application {{ $labels.application }} uses {{ $value | humanizePercentage }} of its limit: delete data, or raise the limit with memdb app set" }
+      - alert: MemDbRangeIndexFilling
+        expr: memdb_range_index_state > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "the indexes of ranges run out of room at {{ $labels.instance }}, and ranges fail without them: raise storage.max_memory" }
       - alert: MemDbReloadFailed
         expr: memdb_reload_failed == 1
         for: 5m

@@ -59,8 +59,6 @@ const APPLICATION_REMOVED: ReplyError = refusal(
 
 /** Says how much more each application may store, and what must make room for it (docs/design/applications.md#the-limit). */
 export class ApplicationLimits {
-  /** What the trees of its names take. They are shown as a part of its use, but make room for any write. */
-  indexBytesOf: (tally: ApplicationTally) => number = () => 0;
   readonly #closed: ClosedDatabases = new ClosedDatabases();
   readonly #options: ApplicationLimitsOptions;
   readonly #usage: ApplicationUsage;
@@ -77,11 +75,7 @@ export class ApplicationLimits {
   }
 
   get usedBytes(): Record<string, number> {
-    return Object.fromEntries([...this.#byName].map(([name, tally]) => [name, this.#shownUseOf(tally)]));
-  }
-
-  #shownUseOf(tally: ApplicationTally): number {
-    return this.#usage.usedBy(tally) + this.indexBytesOf(tally);
+    return Object.fromEntries([...this.#byName].map(([name, tally]) => [name, this.#usage.usedBy(tally)]));
   }
 
   /** What its data leaves of its limit. */
@@ -109,7 +103,7 @@ export class ApplicationLimits {
     return (
       tally && {
         all: [{ ...tally.application, salts: [] }],
-        usedBytes: { [tally.application.name]: this.#shownUseOf(tally) },
+        usedBytes: { [tally.application.name]: this.#usage.usedBy(tally) },
       }
     );
   }
@@ -337,7 +331,7 @@ export class ApplicationLimits {
         { application },
       );
     gauge('application_used_bytes', 'What an application stores in the whole cluster.', (tally) =>
-      this.#shownUseOf(tally),
+      this.#usage.usedBy(tally),
     );
     gauge('application_limit_state', '1: an application will soon refuse writes at its limit; 2: it does.', (tally) =>
       LIMIT_STATES.indexOf(this.#stateOf(tally)),

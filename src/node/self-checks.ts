@@ -49,7 +49,8 @@ export class SelfChecks {
 
   findings(): NodeFindings {
     const { problems, warnings } = findingsOf(this.#node.process?.files(), this.#clock.wallMs(), this.#clock.aheadMs);
-    return { problems, warnings: [...warnings, ...applicationWarnings(this.#node, this.#keys)] };
+    const ofIndexes = this.#node.replication?.indexRoom.warning ?? [];
+    return { problems, warnings: warnings.concat(applicationWarnings(this.#node, this.#keys), ofIndexes) };
   }
 
   stop(): void {

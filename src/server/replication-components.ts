@@ -57,6 +57,7 @@ import { CollectionMaintenance } from '../serial/collections/collection-maintena
 import { ProposalCommandRunner } from '../serial/collections/commands.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
 import { Forgetting } from '../serial/collections/forgetting.js';
+import type { IndexRoom } from '../serial/collections/index-room.js';
 import { MissingPageFetcher } from '../serial/collections/page-pulls.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { SerialRouter } from '../serial/router.js';
@@ -138,6 +139,7 @@ export class ReplicationComponents {
   readonly #deadlines: RequestDeadlines;
   readonly applications: ApplicationLimits;
   readonly budgets: EvictionBudgets;
+  readonly indexRoom: IndexRoom;
   readonly expirations: Expirations;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
@@ -233,6 +235,7 @@ export class ReplicationComponents {
     this.lags = new ZoneLags(shared);
     this.expirations = shared.commands.expirations;
     this.budgets = shared.commands.budgets;
+    this.indexRoom = shared.commands.indexRoom;
     this.budgets.onEpoch(this.#options.databaseLimitsOf(topology.settings), topology);
     const acceptor = new SerialAcceptor(shared);
     const coordinator = new CollectionCoordinator({ ...shared, acceptor, machine: new CollectionMachine(shared) });

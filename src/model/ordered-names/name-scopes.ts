@@ -82,7 +82,7 @@ export class NameScopes {
     const scope = this.#scopeFor(stem);
     const names = scope === '' ? 'all names' : `the names that begin with ${quoted(textBytes(scope))}`;
     const why = scope === scopeOf(stem, this.root) ? '' : `ranges already use ${NARROW_SCOPES_MAX} other scopes, so `;
-    return `${why}a range needs an index of ${names}, which has no room${place}; raise the limit of the application or storage.max_memory, or delete keys. Listings in no order need no index`;
+    return `${why}a range needs an index of ${names}, which has no room${place}; raise storage.max_memory, or delete keys. Listings in no order need no index`;
   }
 
   #scopeFor(stem: string): string {
@@ -110,6 +110,12 @@ export class NameScopes {
   /** Whether any tree has served within this time. */
   isUsedWithin(ms: number): boolean {
     return this.trees.some((tree) => this.idleMsOf(tree) < ms);
+  }
+
+  /** Whether a scope that was used within this time has found no room. */
+  lacksTreeUsedWithin(ms: number): boolean {
+    if (this.#treeOf(this.root) !== undefined) return false;
+    return this.uses.some(([scope, idleMs]) => idleMs < ms && this.#treeOf(scope) === undefined);
   }
 
   /** Hot path. */

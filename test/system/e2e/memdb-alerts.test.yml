@@ -299,6 +299,18 @@ tests:
           - exp_labels: { severity: warning, application: shop }
             exp_annotations: { summary: "application shop uses 85% of its limit: delete data, or raise the limit with memdb app set" }
 
+  - name: the index of ranges runs out of room at one node
+    interval: 1m
+    input_series:
+      - { series: 'memdb_range_index_state{instance="a1"}', values: "0x10" }
+      - { series: 'memdb_range_index_state{instance="a2"}', values: "0x5 1x5" }
+    alert_rule_test:
+      - alertname: MemDbRangeIndexFilling
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a2 }
+            exp_annotations: { summary: "the indexes of ranges run out of room at a2, and ranges fail without them: raise storage.max_memory" }
+
   - name: a database fills beside a full cache, a node refuses its keys file, and a clock is behind
     interval: 1m
     input_series:

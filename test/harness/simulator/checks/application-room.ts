@@ -65,16 +65,9 @@ export class ApplicationRoom {
     for (const problem of problems()) this.#broken.add(problem);
   }
 
-  #shownWithoutIndex(node: string, application: string): number {
-    const { store, replication } = this.#cluster.node(node);
-    const tally = store?.applications.tallies.find((one) => one.application.name === application);
-    const limits = replication?.applications;
-    return limits === undefined || tally === undefined ? 0 : limits.usedBytes[application] - limits.indexBytesOf(tally);
-  }
-
   #problemOfUse(application: WireApplication): string | undefined {
     const { name, count } = application;
-    const shown = this.#running.map((node) => this.#shownWithoutIndex(node, name));
+    const shown = this.#running.map((node) => this.#cluster.node(node).replication?.applications.usedBytes[name] ?? 0);
     const { held, paged, needed } = heldBytesOf(this.#cluster, application);
     const uncounted = paged === 0 ? 0 : UNCOUNTED_SHARE_OF_PAGES * paged + count * UNCOUNTED_BYTES_OF_DATABASE;
     const least = heldBytesOf(this.#cluster, application, Math.min).held - uncounted;
