@@ -15,7 +15,10 @@ test('an unknown option is refused with a suggestion of the nearest name', async
   };
   await refused({ ttl: 1 }, /no option ttl; did you mean ttlMs\?/);
   await refused({ timeout: 1 }, /did you mean timeoutMs\?/);
-  await refused({ EX: 1 }, /no option EX; known are .*ttlMs/);
+  await refused({ priority: 1 }, /no option priority; known are .*ttlMs/);
+  for (const options of [{ ex: 10 }, { EX: 10 }, { px: 10 }])
+    await refused(options, /an expiry is ttlMs, in milliseconds/);
+  await refused({ nx: true }, /no option nx; .* cas\(key, undefined, value\)/);
   await refused('EX', /options are an object/);
   for (const call of [
     () => db.get('k', { ttl: 1 } as object),

@@ -67,6 +67,7 @@ import type { CompareAndSetResult } from './databases/key-calls.js';
 import { KeyTurns } from './databases/key-turns.js';
 import { OwnRange } from './databases/own-range.js';
 import { PartitionedDatabase } from './databases/partitioned-database.js';
+import type { DeleteRangeOptions } from './databases/ranges/delete-range.js';
 import type { RangeOptions } from './databases/ranges/range-options.js';
 import type { RangeRow, RangeScan } from './databases/ranges/range-scan.js';
 import type { AtomicContext } from './databases/root-key.js';
@@ -441,6 +442,25 @@ export class Client {
   }
 
   /**
+   * Deletes many keys of any type. Like `setMany`, it is not atomic and returns a result for each key, so check each `error`.
+   *
+   * @example const failed = (await db.deleteMany(['a', 'b'])).filter(({ error }) => error);
+   */
+  deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
+    return this.database(0).deleteMany(keys, options);
+  }
+
+  /**
+   * Deletes the keys of a range, and returns their number. It refuses a call without any bound. It works in steps of up to 1,000 keys,
+   * each with its own `timeoutMs`, and can be repeated after an error. A key that is written meanwhile may be deleted or may stay.
+   *
+   * @example const count = await db.deleteRange({ prefix: 'session:' });
+   */
+  deleteRange(options: DeleteRangeOptions): Promise<number> {
+    return this.database(0).deleteRange(options);
+  }
+
+  /**
    * Iterates over the keys that start with `prefix`, in no particular order. A key that exists during the whole scan is
    * returned; one that is written or deleted meanwhile may or may not be. Invalid UTF-8 becomes U+FFFD, so use
    * `keysBytes` for binary keys. `timeoutMs` applies to each page of about 16 KiB; `signal` ends the scan with
@@ -763,6 +783,8 @@ nameCalls(Client.prototype, '', [
   'getMany',
   'getManyBytes',
   'setMany',
+  'deleteMany',
+  'deleteRange',
   'keysPage',
   'lock',
   'tryLock',

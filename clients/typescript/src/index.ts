@@ -40,10 +40,12 @@ export type { EntryScan, KeyEntry } from './databases/entries.js';
 export type { StandardSchema } from './databases/json-codec.js';
 export type { JsonQuorumResult, JsonRow, JsonValues, Updater } from './databases/json-values.js';
 export type { CompareAndSetResult } from './databases/key-calls.js';
+export type { DeleteRangeOptions } from './databases/ranges/delete-range.js';
 export type { RangeOptions } from './databases/ranges/range-options.js';
 export type { RangeFolder, RangePage, RangeRow, RangeScan } from './databases/ranges/range-scan.js';
 export type { JsonTransaction, Transaction } from './databases/transaction.js';
 export type { ClientStatistics } from './dispatch/statistics.js';
+export { type KeyPart, keyOf, partsOf, prefixOf } from './key-parts.js';
 export type { Election, WaitOptions } from './locks/election.js';
 export type { Lock } from './locks/lock.js';
 export type {

@@ -26,10 +26,16 @@ import { isValidKeyLength } from '../request/key-scratch.js';
 import { byteLength, bytesOf, isBytes } from '../request/text.js';
 
 /** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
-
 export function typeErrorOf(content: unknown): MemDbError | undefined {
   if (typeof content === 'string' || isBytes(content)) return undefined;
-  return badArgument(`keys and values are strings or Uint8Arrays, not ${content === null ? 'null' : typeof content}.`);
+  const type = content === null ? 'null' : typeof content;
+  return badArgument(`keys and values are strings or Uint8Arrays, not ${type}.${adviceForContent(content)}`);
+}
+
+function adviceForContent(content: unknown): string {
+  if (isPromise(content)) return ' Await the promise first.';
+  if (content === null || !['object', 'number', 'boolean'].includes(typeof content)) return '';
+  return ' Store other values with db.json().set(key, value), and make a key of several parts with keyOf.';
 }
 
 export function sizeErrorOf(value: Value): MemDbError | undefined {
@@ -191,7 +197,24 @@ export function checkOptionNames(options: object, ofCall: readonly string[] = NO
   }
 }
 
+/** The options of other stores' clients, each with what to write instead. */
+const FOREIGN_OPTIONS: readonly (readonly [names: RegExp, advice: string])[] = [
+  [
+    /^(ex|px|expire|expiration|expires?In)$/i,
+    'an expiry is ttlMs, in milliseconds: set(key, value, { ttlMs: 10_000 })',
+  ],
+  [/^(exat|pxat)$/i, 'a time of expiry is expiresAt: set(key, value, { expiresAt: date })'],
+  [/^(nx|ifNotExists|ifAbsent)$/i, 'to create a key, call cas(key, undefined, value), or setIfAbsent of typed values'],
+  [/^xx$/i, "to replace only a value that exists, call change(key, { if: 'present', then: { set: value } })"],
+  [
+    /^keepttl$/i,
+    "to keep the expiry, call change(key, { then: { set: value }, expiry: 'keep' }), or update of typed values",
+  ],
+];
+
 function throwUnknownOption(name: string, ofCall: readonly string[]): never {
+  const [, advice] = FOREIGN_OPTIONS.find(([foreign]) => foreign.test(name)) ?? [];
+  if (advice !== undefined) throw badArgument(`there is no option ${name}; ${advice}.`);
   const names = [...ofCall, ...Object.keys(KNOWN_OPTION_NAMES)];
   const meant = nearest(name, names);
   const known = `known are ${names.filter((one) => one !== 'ports').join(', ')}`;

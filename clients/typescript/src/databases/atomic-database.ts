@@ -56,6 +56,7 @@ import { runManyCommands } from './many-commands.js';
 import { failed, forManyKeys, type Outcome } from './many-keys.js';
 import { FIRST_CURSOR, namesPage } from './names-page.js';
 import type { OwnRange } from './own-range.js';
+import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { atomicRanges } from './ranges/range-sources.js';
@@ -128,6 +129,19 @@ export class AtomicDatabase implements Database {
 
   async delete(key: Key, options?: WriteOptions): Promise<void> {
     checkedReply((await this.#step([['del', checkedKeyBytes(key)]], true, options)).replies[0]);
+  }
+
+  async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
+    return forManyKeys(
+      checkedKeys(keys),
+      (key) => ['del', checkedKeyBytes(key)],
+      (commands) => this.#runMany(commands, true, () => undefined, options),
+    );
+  }
+
+  deleteRange(options: DeleteRangeOptions): Promise<number> {
+    const commandsOf = (keys: Uint8Array[]): Words[] => keys.map((key) => ['del', key]);
+    return deleteRange(this, (keys, given) => this.#runMany(commandsOf(keys), true, readBoolean, given), options);
   }
 
   async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {

@@ -8,6 +8,7 @@ import type { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import type { JsonValues } from './json-values.js';
 import type { KeyCalls } from './key-calls.js';
+import type { DeleteRangeOptions } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import type { RangeRow, RangeScan } from './ranges/range-scan.js';
 import type { Transaction } from './transaction.js';
@@ -23,6 +24,8 @@ export interface Database extends KeyCalls {
   /** Iterates over the keys in order; see `Client.range`. In an atomic database each page is from one moment. */
   range(options?: RangeOptions): RangeScan<RangeRow>;
   rangeBytes(options?: RangeOptions): RangeScan<RangeRow<Uint8Array>>;
+  /** Deletes the keys of a range; see `Client.deleteRange`. */
+  deleteRange(options: DeleteRangeOptions): Promise<number>;
   /** Iterates over the changes of this database's keys; see `Client.watch`. */
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
   watch(options?: WatchOptions): KeyWatch;
@@ -47,6 +50,8 @@ export const DATABASE_CALLS = [
   'set',
   'setMany',
   'delete',
+  'deleteMany',
+  'deleteRange',
   'cas',
   'compareAndSet',
   'change',

@@ -1,7 +1,16 @@
-import { byteText, RowKind } from '@memdb/protocol';
+import { byteText, MemDbError, RowKind } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import { expiryOf } from '../calls/settings.js';
-import type { CasOptions, Key, OperationOptions, QuorumGetOptions, ReadOptions, SetOptions } from '../options.js';
+import type {
+  CasOptions,
+  Key,
+  OperationOptions,
+  QuorumGetOptions,
+  ReadOptions,
+  SetOptions,
+  WriteOptions,
+} from '../options.js';
+import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
@@ -47,9 +56,14 @@ export class JsonValues<Output, Input = Output> {
   readonly #ranges: RangeSource;
 
   static {
-    nameCalls(JsonValues.prototype, 'json.', ['get', 'set', 'quorumGet', 'update'], (values) => ({
-      database: values.#keys.number,
-    }));
+    nameCalls(
+      JsonValues.prototype,
+      'json.',
+      ['get', 'getMany', 'set', 'setIfAbsent', 'delete', 'quorumGet', 'update'],
+      (values) => ({
+        database: values.#keys.number,
+      }),
+    );
   }
 
   constructor(
@@ -71,6 +85,20 @@ export class JsonValues<Output, Input = Output> {
     return this.#codec.decode(await this.#keys.getBytes(key, options));
   }
 
+  /** Returns a value or an error for each key, in their order. A value that `get` would refuse fails alone. */
+  async getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Output | undefined>[]> {
+    const decode = async (result: ManyResult<Uint8Array | undefined>): Promise<ManyResult<Output | undefined>> => {
+      if (result.error !== undefined) return result;
+      try {
+        return { ...result, value: await this.#codec.decode(result.value) };
+      } catch (error) {
+        if (error instanceof MemDbError) return { key: result.key, value: undefined, error };
+        throw error;
+      }
+    };
+    return Promise.all((await this.#keys.getManyBytes(keys, options)).map(decode));
+  }
+
   /**
    * Replaces the whole value, and stores the schema's defaults with it. Fails with `bad-request` if JSON cannot hold the value exactly,
    * or if it does not match the schema.
@@ -82,6 +110,21 @@ export class JsonValues<Output, Input = Output> {
     const text = this.#codec.encode(value);
     // Without an await the write keeps its place among the client's calls.
     return this.#keys.set(key, typeof text === 'string' ? text : await text, options);
+  }
+
+  /**
+   * Like `set`, but only if the key is absent. Returns whether it has stored the value. It is a `cas`, so of all who try, one succeeds.
+   *
+   * @example if (!(await users.setIfAbsent('user:ada', { name: 'Ada' }))) throw new Error('the name is taken');
+   */
+  async setIfAbsent(key: Key, value: Input, options?: CasOptions): Promise<boolean> {
+    const text = this.#codec.encode(value);
+    return this.#keys.cas(key, undefined, typeof text === 'string' ? text : await text, options);
+  }
+
+  /** Deletes `key`, whatever it holds. */
+  delete(key: Key, options?: WriteOptions): Promise<void> {
+    return this.#keys.delete(key, options);
   }
 
   /**

@@ -46,6 +46,7 @@ export interface KeyCalls {
   set(key: Key, value: Value, options?: SetOptions): Promise<void>;
   setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]>;
   delete(key: Key, options?: WriteOptions): Promise<void>;
+  deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]>;
   cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean>;
   compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult>;
   /** An atomic database refuses it; use `transaction` there. */

@@ -49,7 +49,8 @@ import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonValues, type ReplaceValue } from './json-values.js';
 import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
-import { forManyKeys } from './many-keys.js';
+import { failed, forManyKeys } from './many-keys.js';
+import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { partitionedRanges } from './ranges/range-sources.js';
@@ -116,6 +117,22 @@ export class PartitionedDatabase implements Database {
 
   async delete(key: Key, options?: WriteOptions): Promise<void> {
     return this.#client.delete(this.#stored(key), options);
+  }
+
+  async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
+    const deleted = () => ({ value: undefined, error: undefined });
+    return forManyKeys(checkedKeys(keys), this.#stored, (stored) =>
+      Promise.all(stored.map((key) => this.#client.delete(key, options).then(deleted, failed))),
+    );
+  }
+
+  deleteRange(options: DeleteRangeOptions): Promise<number> {
+    const deleteKeys = async (keys: Uint8Array[], given: WriteOptions) => {
+      // A stored key may be the prefix alone, which no call can name.
+      const named = keys.filter(({ length }) => length !== 0);
+      return (await this.deleteMany(named, given)).map(({ error }) => ({ value: error === undefined, error }));
+    };
+    return deleteRange(this, deleteKeys, options);
   }
 
   async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {

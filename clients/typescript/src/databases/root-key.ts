@@ -170,7 +170,7 @@ export class RootKey {
 }
 
 function behindError(timeoutMs: number): MemDbError {
-  const message = `The call waited ${timeoutMs} ms (timeoutMs) for an earlier getMany or setMany of its key. It had no effect.`;
+  const message = `The call waited ${timeoutMs} ms (timeoutMs) for an earlier getMany, setMany or deleteMany of its key. It had no effect.`;
   return new MemDbError('timeout', message, { outcome: 'not-applied' });
 }
 

@@ -1,0 +1,90 @@
+import { MemDbError, withoutOutcome } from '@memdb/protocol';
+import { checkedOptions, otherFieldsOf } from '../../calls/arguments.js';
+import type { WriteOptions } from '../../options.js';
+import { badArgument } from '../../request/failures.js';
+import { bytesOf } from '../../request/text.js';
+import type { KeyCalls } from '../key-calls.js';
+import type { Outcome } from '../many-keys.js';
+import { type RangeOptions, rangeTermsOf } from './range-options.js';
+import type { RangeRow, RangeScan } from './range-scan.js';
+
+/** The keys that `deleteRange` deletes. At least one bound must be given, and not be empty. */
+export interface DeleteRangeOptions extends WriteOptions, Pick<RangeOptions, 'prefix' | 'start' | 'end'> {}
+
+/** Deletes keys, and tells for each whether it counts. */
+type DeleteKeys = (keys: Uint8Array[], options: WriteOptions) => Promise<readonly Outcome<boolean>[]>;
+
+interface Listings extends Pick<KeyCalls, 'keysBytes'> {
+  rangeBytes(options: RangeOptions): RangeScan<RangeRow<Uint8Array>>;
+}
+
+const KEYS_PER_STEP = 1000;
+/** Any other option may have been meant to spare some keys. */
+const OPTION_NAMES: readonly string[] = ['prefix', 'start', 'end', 'consistency', 'timeoutMs', 'signal'];
+
+/** Lists the keys of a range and deletes them, one step after the other. Returns their number. */
+export async function deleteRange(
+  database: Listings,
+  deleteKeys: DeleteKeys,
+  options: DeleteRangeOptions | undefined,
+): Promise<number> {
+  if (typeof options === 'string') throw badArgument('deleteRange takes its bounds as options, such as { prefix }.');
+  const [other] = otherFieldsOf(checkedOptions(options ?? {}), OPTION_NAMES);
+  if (other !== undefined)
+    throw badArgument(`deleteRange has no option ${other}; it takes ${OPTION_NAMES.join(', ')}.`);
+  const { prefix, start, end, ...ofWrites } = options ?? {};
+  const { consistency: _, ...ofListing } = options ?? {};
+  const terms = rangeTermsOf(ofListing, '');
+  if (terms.prefix === '' && terms.from === '' && end === undefined)
+    throw badArgument(
+      'deleteRange needs a prefix, a start or an end that is not empty, so that no slip deletes all keys.',
+    );
+  let count = 0;
+  try {
+    for await (const keys of stepsOf(database, ofListing)) {
+      const outcomes = await deleteKeys(keys, ofWrites);
+      count += outcomes.filter(({ value }) => value).length;
+      const errors = outcomes.flatMap(({ error }) => error ?? []);
+      if (errors.length !== 0) throw errors.find(({ outcome }) => outcome === 'unknown') ?? errors[0];
+    }
+    return count;
+  } catch (error) {
+    throw count !== 0 && error instanceof MemDbError ? partialError(error, count) : error;
+  }
+}
+
+async function* stepsOf(database: Listings, options: RangeOptions): AsyncGenerator<Uint8Array[]> {
+  try {
+    const range = database.rangeBytes({ ...options, values: false });
+    for (let page = await range.nextPage(); page !== undefined; page = await range.nextPage())
+      yield page.rows.map(({ key }) => key);
+  } catch (error) {
+    // A full node has no room for an index, and that is when deleting matters most.
+    if (!(error instanceof MemDbError && error.code === 'memory-full')) throw error;
+    yield* unorderedStepsOf(database, options);
+  }
+}
+
+async function* unorderedStepsOf(database: Listings, options: RangeOptions): AsyncGenerator<Uint8Array[]> {
+  const { prefix = '', start = '', end, ...limits } = options;
+  const [from, to] = [bytesOf(start), end && bytesOf(end)];
+  let keys: Uint8Array[] = [];
+  for await (const key of database.keysBytes({ ...limits, prefix })) {
+    if (Buffer.compare(key, from) >= 0 && !(to && Buffer.compare(key, to) >= 0)) keys.push(key);
+    if (keys.length < KEYS_PER_STEP) continue;
+    yield keys;
+    keys = [];
+  }
+  yield keys;
+}
+
+/** The call has had an effect, whatever has become of its last step. */
+function partialError(cause: MemDbError, count: number): MemDbError {
+  const message = `${withoutOutcome(cause.message)}. At least ${count} of the keys are deleted; call deleteRange again for the rest.`;
+  return new MemDbError(cause.code, message, {
+    outcome: 'unknown',
+    retryable: cause.retryable,
+    node: cause.node,
+    cause,
+  });
+}
