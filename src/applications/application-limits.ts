@@ -31,7 +31,8 @@ export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
 
 /**
  * What a write may do to its application. `value` may grow a key. `no-value` may at most leave a tombstone, or is a command,
- * whose growth its proposer judges. `repeat` may have been applied already, and must reach the key to find out.
+ * whose growth its proposer judges. `repeat` may have been applied already, and must reach the key to find out. A subtraction is a
+ * `bounded-add` too, since it may give a part of a quota back.
  */
 export type WriteKind = 'value' | 'no-value' | 'repeat' | 'add' | 'bounded-add';
 

@@ -43,6 +43,12 @@ export const tooManyTimesError = (most: number): ReplyError =>
     `the counter has adds for ${most} different times already; nothing was added: round expiresAt, or use ttlMs`,
   );
 
+export const windowPassedError = (expiresAtMs: number): ReplyError =>
+  refusal(
+    'bad-request',
+    `the window of this add ended at ${new Date(expiresAtMs).toISOString()}, so nothing was added: work out expiresAt anew for each call, and check its unit and your clock`,
+  );
+
 export const COUNTERS_CANNOT_END_ERROR: ReplyError = refusal(
   'not-supported',
   'counters cannot expire or be deleted until all nodes run MemDB 0.6.0 or later, and the cluster has format 6',

@@ -18,8 +18,9 @@ import { recordHasValue, serialStateOffset, valueExpiresAtMs } from './serial-re
  *     i64 sum of the adds that never expire · i64 result of each remembered operation · the parts that expire
  *
  * The state expires with its last part. A deleted register is one that has expired long ago, so it keeps the results for retries.
+ * The part of that time, which never counts, holds the Lamport counter of the last deletion.
  */
-const DELETED_AT_MS = 1;
+export const DELETED_AT_MS = 1;
 
 /** The most different expiries in one register. */
 export const REGISTER_TIMES_MAX = 1024;
@@ -41,13 +42,15 @@ export function readRegister(
 export function partsOfRegisterAt(view: DataView, offset: number): CounterParts {
   if (!recordHasValue(view, offset)) return new Map();
   const body = serialStateOffset(view, offset);
-  return readRegister(
+  const parts = readRegister(
     view,
     body + serialValueOffset(view, body),
     recordEnd(view, offset),
     serialOperations(view, body),
     valueExpiresAtMs(view, offset),
   );
+  parts.delete(DELETED_AT_MS);
+  return parts;
 }
 
 export function encodeRegister(parts: CounterParts, results: ArrayLike<bigint>, operations: number): Uint8Array {

@@ -10,7 +10,7 @@ import {
   writeCounter,
   writeStamp,
 } from '@memdb/protocol';
-import { COUNTER_OVERFLOW_ERROR, tooManyTimesError } from '../counters/errors.js';
+import { COUNTER_OVERFLOW_ERROR, tooManyTimesError, windowPassedError } from '../counters/errors.js';
 import { answerCounterRead } from '../counters/read-reply.js';
 import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
@@ -56,7 +56,9 @@ export function writeOperationReply(
 ): void {
   const { opcode, correlation, result, task } = operation;
   const { kind, counter, node } = result;
-  if (kind !== 'applied' && kind !== 'unmet') {
+  if (kind === 'window-passed')
+    replies.error(target, opcode, correlation, windowPassedError(operation.change.expiresAtMs));
+  else if (kind !== 'applied' && kind !== 'unmet') {
     const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
     const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];
     // The entries of a deleted counter are removed by now.

@@ -1,12 +1,4 @@
-import {
-  addLiveParts,
-  capabilitiesOf,
-  Opcode,
-  Resolution,
-  SerialContent,
-  SerialVerdict,
-  sumOfParts,
-} from '@memdb/protocol';
+import { addLiveParts, capabilitiesOf, Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { applyChangeInPlace } from '../model/apply-change.js';
@@ -15,7 +7,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
-import { partsAfterAdd } from './counter-add.js';
+import { partsAfterAdd, partsAfterDeletion, usedOf } from './counter-add.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';
@@ -146,8 +138,7 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
   else if (operation.max !== undefined) {
     // It stays refused even if it would fit by now, and its wait is then 0.
     result.set('unmet', head.stampCounter, head.stampNode);
-    if (partsAfterAdd(draft.parts, operation, turn) !== undefined)
-      result.number = sumOfParts(addLiveParts(new Map(), draft.parts, turn.wallMs));
+    if (partsAfterAdd(draft, operation, turn) !== undefined) result.number = usedOf(draft, turn.wallMs);
   } else setResultForRetryOfFailedWrite(draft, operation);
   return true;
 }
@@ -229,7 +220,14 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Apply
 }
 
 function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {
-  const parts = partsAfterAdd(draft.parts, operation, stamper.turn);
+  const isDeletion = operation.opcode === Opcode.counterDelete;
+  const parts = isDeletion
+    ? partsAfterDeletion(stamper.lamport.current)
+    : partsAfterAdd(draft, operation, stamper.turn);
+  if (isDeletion) {
+    operation.result.number = 0n;
+    draft.plainParts.clear();
+  }
   if (parts === undefined) {
     rememberFailedRetry(draft, operation);
     return;

@@ -21,6 +21,8 @@ export abstract class ProposalDraft {
   readonly remembered: DeduplicationList = new DeduplicationList();
   /** For a counter, the sums of the adds that went through Paxos. */
   parts: CounterParts = new Map();
+  /** In a round with a bounded add: the sums of the plain adds, as far as this node has them. */
+  plainParts: CounterParts = new Map();
   /** Whether the Paxos round being built has written a new version of the key. */
   isWritten = false;
   /** When the loaded value ends, as its record says. Operations find the key's own expiry in `head`, which may be later. */

@@ -6,6 +6,7 @@ import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Span } from '../model/span.js';
 import { applyOperation, deleteValueIfExpired } from './apply.js';
 import type { Ballots } from './ballots.js';
+import { plainPartsOf } from './counter-add.js';
 import type { ProposalDraft } from './draft.js';
 import type { OperationIdRetention } from './id-retention.js';
 import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from './limits.js';
@@ -182,6 +183,8 @@ export class Proposer {
     this.#canAcceptLocally = canAcceptLocally;
     options.machine.begin(round, since);
     if (draft.endMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
+    if (round.namespace === Namespace.counter && waiting.some(({ max }) => max !== undefined))
+      draft.plainParts = plainPartsOf(options.store.entries, round, draft.parts, options.turn.wallMs);
     let ids = 0;
     while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();

@@ -6,7 +6,7 @@ import { Span } from '../model/span.js';
  * The outcome of an operation in a round.
  *
  * - `applied`: it wrote a version, or read one.
- * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `wrong-type`: it was evaluated, and had no effect.
+ * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `window-passed`, `wrong-type`: it was evaluated, and had no effect.
  * - `too-many-keys`, `memory-full`, `database-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
@@ -20,6 +20,7 @@ export type ResultKind =
   | 'too-long'
   | 'overflow'
   | 'too-many-times'
+  | 'window-passed'
   | 'wrong-type'
   | 'too-many-keys'
   | 'database-full'

@@ -9,7 +9,7 @@ export function writeKindOf(operation: SerialOperation, opcode: number): WriteKi
   if (!operation.isWrite) return undefined;
   if (task === 'add') {
     if (mayBeApplied || opcode === Opcode.counterDelete) return undefined;
-    return operation.max === undefined ? 'add' : 'bounded-add';
+    return operation.max === undefined && operation.amount >= 0n ? 'add' : 'bounded-add';
   }
   if (mayBeApplied) return 'repeat';
   const replaces =

@@ -324,7 +324,8 @@ export class Operations {
     if (!allowsCounterRequest(request, replication)) return COUNTERS_CANNOT_END_ERROR;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
-    const refusal = amount === undefined || isDeletion ? undefined : refusalByApplication('add', request, replication);
+    const kind = amount?.subtracts === true ? 'bounded-add' : 'add';
+    const refusal = amount === undefined || isDeletion ? undefined : refusalByApplication(kind, request, replication);
     if (refusal !== undefined) return refusal;
     const set = replication.sets.ofHash(hash);
     const isReady =

@@ -1,16 +1,20 @@
 import { MemDbError } from '@memdb/client';
+import type { CounterParts } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { expiryOfSerialAdd, TIMES_PER_LIFETIME_MAX } from '../../src/counters/lifetime.js';
+import { Span } from '../../src/model/span.js';
 import { Applications } from '../../src/provisioning/applications.js';
-import { partsAfterAdd } from '../../src/serial/counter-add.js';
+import { partsAfterAdd, partsAfterDeletion, plainPartsOf } from '../../src/serial/counter-add.js';
 import { SerialOperation } from '../../src/serial/operation.js';
+import type { CounterEntries } from '../../src/storage/index/counter-entries.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 
 const THREE = { nodes: 3 };
 const FIVE = { max: 5n };
+const sums = (parts: CounterParts = new Map()) => ({ parts, plainParts: new Map() });
 
 test('a serial add is rounded up by at most a sixteenth, and one lifetime has few expiries', (t) => {
   const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(30), fc.nat(999), (nowMs, bits, more) => {
@@ -28,7 +32,69 @@ test('a limiter admits no more while the clocks of the nodes differ', (t) => {
   const operation = new SerialOperation();
   operation.setAdd(1n, { ttlMs: 1000, expiresAtMs: 0 }, 1n);
   const turn = { wallMs: 10_000, beginMs: 8000 };
-  t.is(partsAfterAdd(partsAfterAdd(new Map(), operation, turn) ?? new Map(), operation, turn), undefined);
+  t.is(partsAfterAdd(sums(partsAfterAdd(sums(), operation, turn)), operation, turn), undefined);
+});
+
+test('a proposer whose clock is behind finds the last fixed window as full as it was', (t) => {
+  const tryAdd = (parts: CounterParts | undefined, expiresAtMs: number, wallMs: number, amount: bigint) => {
+    const operation = new SerialOperation();
+    operation.setAdd(amount, { ttlMs: 0, expiresAtMs }, 5n);
+    return partsAfterAdd(sums(parts), operation, { wallMs, beginMs: wallMs });
+  };
+  const parts = tryAdd(tryAdd(undefined, 100_000, 99_500, 5n), 101_000, 100_010, 1n);
+  t.truthy(parts);
+  t.is(tryAdd(parts, 100_000, 99_990, 1n), undefined);
+  t.deepEqual([...(tryAdd(parts, 102_000, 101_500, 1n)?.keys() ?? [])], [102_000, 101_000]);
+});
+
+staged('a fixed window admits nothing once it has ended, and one of long ago is an error', {}, async (t, stage) => {
+  const endingAt = (ms: number) => stage.db.counter('c', { expiresAt: new Date(ms) });
+  const nowMs = Math.floor(stage.ports.clock.wallMs());
+  t.deepEqual(await endingAt(nowMs - 300).tryAdd(1n, FIVE), { added: false, remaining: 0n, retryAfterMs: 0 });
+  t.deepEqual(await endingAt(nowMs - 300).tryAdd(6n, FIVE), { added: false, remaining: 0n });
+  t.like(await endingAt(nowMs + 5000).tryAdd(1n, FIVE), { added: true, remaining: 4n });
+  const error = await t.throwsAsync(endingAt(1_800_000_000).tryAdd(1n, FIVE));
+  t.like(error, { code: 'bad-request', outcome: 'not-applied' });
+  t.regex(error.message, /window of this add ended at 1970-01-21T20:00:00.000Z/);
+});
+
+staged('a plain subtraction frees a quota, also after it was deleted', THREE, async (t, { db }) => {
+  const seats = db.counter('seats');
+  for (let life = 0; life < 2; life++) {
+    t.like(await seats.tryAdd(5n, FIVE), { added: true, remaining: 0n });
+    for (const consistency of ['one', 'quorum', 'serial'] as const) {
+      await seats.subtract(2n, { consistency });
+      t.deepEqual(await seats.tryAdd(3n, FIVE), { added: false, remaining: 2n });
+      t.like(await seats.tryAdd(2n, FIVE), { added: true, remaining: 0n });
+    }
+    t.is(await seats.get(), 5n);
+    await seats.delete();
+  }
+});
+
+staged('a subtraction frees a part of a sliding window only until that would have expired', {}, async (t, stage) => {
+  const limiter = stage.db.counter('c', { ttlMs: 20_000 });
+  await limiter.tryAdd(5n, FIVE);
+  await stage.pause(10_000);
+  await limiter.subtract(2n);
+  const { remaining, retryAfterMs = 0 } = await limiter.tryAdd(3n, FIVE);
+  t.true(remaining === 2n && retryAfterMs > 9000 && retryAfterMs < 11_500, `${remaining} ${retryAfterMs}`);
+  await stage.pause(retryAfterMs);
+  t.like(await limiter.tryAdd(5n, FIVE), { added: true, remaining: 0n });
+  t.false((await limiter.tryAdd(1n, FIVE)).added);
+});
+
+test('a proposer that has missed the removals of a deletion frees nothing for their entries', (t) => {
+  const collectEntries: CounterEntries['collectEntries'] = (_hash, _view, _start, _length, into) => {
+    into.push(1, 10, 40, 0, 0, 0, 998);
+    into.push(2, 60, 61, 0, 0, 0, 1);
+  };
+  const freedOf = (register: CounterParts) =>
+    plainPartsOf({ collectEntries } as CounterEntries, { hash: 0, key: new Span() }, register, 1000).get(0);
+  const operation = new SerialOperation();
+  operation.setAdd(1n, { ttlMs: 0, expiresAtMs: 0 }, 5n);
+  const register = partsAfterAdd(sums(partsAfterDeletion(50)), operation, { wallMs: 1000, beginMs: 1000 });
+  t.deepEqual([freedOf(new Map()), register && freedOf(register)], [-999n, -1n]);
 });
 
 test('a cluster of an older format refuses tryAdd, and says why', async (t) => {
@@ -142,6 +208,11 @@ staged('a limiter goes on in a full application, which gets no new counter', THR
     t.is(results.filter(({ added }) => added).length, 5);
   }
   await t.throwsAsync(db.counter('new').tryAdd(1n, FIVE), { code: 'memory-full' });
+  await t.throwsAsync(db.counter('new').subtract(1n), { code: 'memory-full' });
+  for (const consistency of ['one', 'serial'] as const) {
+    await limiter.subtract(1n, { consistency });
+    t.like(await limiter.tryAdd(1n, FIVE), { added: true, remaining: 0n });
+  }
   const at = (ms: number) => db.counter('old', { expiresAt: new Date(stage.ports.clock.wallMs() + 60_000 + ms) });
   const grow = async (): Promise<void> => {
     for (let ms = 0; ms < 50; ms++) await at(1000 * ms).tryAdd(1n, { max: 1000n });

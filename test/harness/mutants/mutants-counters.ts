@@ -15,6 +15,22 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     replace: 'result.number >= max)',
   },
   {
+    name: 'passed-window-admits',
+    why: 'A bounded add whose window has just ended is reported as added.',
+    workload: 'limiters',
+    file: 'dist/src/serial/counter-add.js',
+    find: '(!counts || result.number',
+    replace: '(result.number',
+  },
+  {
+    name: 'subtraction-frees-nothing',
+    why: 'A bounded add looks only at the serial adds.',
+    workload: 'limiters',
+    file: 'dist/src/serial/counter-add.js',
+    find: 'sums.plainParts.size !== 0',
+    replace: 'false',
+  },
+  {
     name: 'retried-add-forgets-its-sum',
     why: 'The retry of an admitted add is told what is left as if the counter were empty.',
     workload: 'limiters',
