@@ -50,7 +50,13 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /**
    * Called to finish the read or deletion of a counter that has a register. The callee clears that, or reads it and adds `entries`.
    */
-  readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: CounterParts) => void;
+  readonly onRegister: (
+    replyTo: ReplyContext,
+    name: Uint8Array,
+    hash: number,
+    entries: CounterParts,
+    consistency: number,
+  ) => void;
 }
 
 /** One quorum read of a counter, with the merged answers. The objects are reused. */
@@ -324,14 +330,21 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override finish(read: CounterRead): void {
-    const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister, isDeletion } = read;
+    const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister, isDeletion, consistency } =
+      read;
     const { replies, onRegister } = this.#options;
     const { list } = read.merged;
     this.release(read);
     if (target === undefined) return;
     // One replica's register may be undecided, so this needs a serial operation, which is linearizable.
     if (hasRegister)
-      onRegister({ target, opcode, correlation, deadlineMs, isPatient }, name, hash, partsOfEntries(list, 0));
+      onRegister(
+        { target, opcode, correlation, deadlineMs, isPatient },
+        name,
+        hash,
+        partsOfEntries(list, 0),
+        consistency,
+      );
     else {
       const body = isDeletion ? NO_BYTES : this.#encodeRead(opcode, list, 0);
       if (body === undefined) replies.error(target, opcode, correlation, COUNTER_OUT_OF_RANGE_ERROR);

@@ -46,7 +46,7 @@ export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly replica: Replica;
   readonly telemetry: Telemetry;
   /** Called when the key turns out to be serial (managed by Paxos), so that the read continues as a Paxos read. */
-  readonly onSerial: (replyTo: ReplyContext, key: Uint8Array, hash: number) => void;
+  readonly onSerial: (replyTo: ReplyContext, key: Uint8Array, hash: number, consistency: number) => void;
 }
 
 /** Number of buckets in the hash table of reads in flight; a power of two. */
@@ -304,11 +304,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   #fallBackToPaxosRead(read: KeyRead): void {
-    const { target, opcode, correlation, deadlineMs, isPatient, hash, key } = read;
+    const { target, opcode, correlation, deadlineMs, isPatient, hash, key, consistency } = read;
     const name = key.bytes.slice(0, key.length);
     this.release(read);
     if (target !== undefined)
-      this.#options.onSerial({ target, opcode, correlation, deadlineMs, isPatient }, name, hash);
+      this.#options.onSerial({ target, opcode, correlation, deadlineMs, isPatient }, name, hash, consistency);
   }
 
   protected override readRepair(read: KeyRead, replicas: number): void {

@@ -75,3 +75,14 @@ export const APPLIED_BUT_RESULT_LOST_ERROR: ReplyError = {
   message:
     'the change was applied once, but its answer was lost, and the key no longer has the value to return; read the key to see what it holds now',
 };
+
+export const NOT_AT_ALL_REPLICAS: ReplyError = {
+  code: 'timeout',
+  outcome: 'unknown',
+  message: 'a majority has the write, but not every replica has confirmed it before the deadline',
+};
+
+export const TOO_MANY_WAIT_FOR_ALL: ReplyError = refusal(
+  'overloaded',
+  'too many requests wait for all replicas of serial keys; try again in a moment',
+);

@@ -4,6 +4,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import type { Forwarder, PaxosForwardingCallbacks } from '../requests/forwarder.js';
 import type { ReplyContext, Request } from '../requests/request.js';
 import { AnsweredIds } from './answered-ids.js';
+import type { AskedQuorums } from './asked-quorums.js';
 import { KeyUse } from './key-use.js';
 import { UnrelayedRule } from './old-format/unrelayed-rule.js';
 import { CONNECTION_NUMBER_MAX, SerialOperation } from './operation.js';
@@ -17,6 +18,7 @@ export interface SerialRouterOptions extends Omit<ProposerDirectoryOptions, 'key
   /** This replica's promise for the key of a read that it forwards, if that spares the proposer a request. */
   readonly promiseFor: (operation: SerialOperation) => Ballot | undefined;
   readonly forwarder: Forwarder<SerialOperation>;
+  readonly quorums: AskedQuorums;
 }
 
 /**
@@ -159,17 +161,25 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
       // This node may not know the key's current proposer yet.
       this.#options.ballots.markContended(operation.hash, this.#options.turn.nowMs);
     }
-    this.submit(operation, this.rule.route(operation, false, true));
+    if (this.#options.quorums.admit(operation, request.consistency))
+      this.submit(operation, this.rule.route(operation, false, true));
   }
 
   /**
    * Finishes a counter's quorum read or deletion: reads its register and adds `entries`, or clears it.
    */
-  submitToRegister(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: CounterParts): void {
+  submitToRegister(
+    replyTo: ReplyContext,
+    key: Uint8Array,
+    hash: number,
+    entries: CounterParts,
+    consistency: number,
+  ): void {
     const operation = this.createReadOperation(replyTo, Namespace.counter, key, hash);
     const isRead = replyTo.opcode !== Opcode.counterDelete;
     if (isRead) operation.parts = entries;
     else operation.reset('add', Namespace.counter).setAdd(0n, { ttlMs: 0, expiresAtMs: 0 });
+    if (!this.#options.quorums.admit(operation, consistency)) return;
     // A read stays here, because another node would read the entries again.
     this.submit(operation, this.rule.route(operation, isRead, true));
   }

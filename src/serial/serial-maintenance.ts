@@ -77,14 +77,25 @@ export class SerialMaintenance {
 
   /** Has the proposer of the refused state bid above this replica's promise. If that one is not at hand, this node bids. */
   #catchUp({ namespace, key, hash, refused }: LaggingKey): void {
-    const { self, sets, router, links, ballots, store } = this.#options;
+    const { self, sets, links, ballots, store } = this.#options;
     const proposer = refused.accepted.node;
-    const isAtHand =
-      proposer !== self && router.rule.caretakerOf(hash, proposer, Number.POSITIVE_INFINITY) === proposer;
-    if (isAtHand && capabilitiesOf(sets.format).relays) {
+    if (proposer !== self && this.#isAtHand(hash, proposer) && capabilitiesOf(sets.format).relays) {
       ballots.onOutbid(hash, proposer, store.lastLsn);
       links[proposer]?.send(Opcode.rebid, encodeSerialRead({ namespace, key }));
     } else this.#settle(namespace, key, hash);
+  }
+
+  /** Brings all replicas of a key up to date by a round, at the `proposer` of its state if that one is at hand. */
+  repair({ namespace, key, hash }: Pick<LaggingKey, 'namespace' | 'key' | 'hash'>, proposer: number): void {
+    const { self, sets, links } = this.#options;
+    const link = proposer === self || !capabilitiesOf(sets.format).relays ? undefined : links[proposer];
+    if (link?.isUp === true && this.#isAtHand(hash, proposer))
+      link.send(Opcode.rebid, encodeSerialRead({ namespace, key }));
+    else if (sets.ofHash(hash).coordinates) this.#settle(namespace, key, hash);
+  }
+
+  #isAtHand(hash: number, proposer: number): boolean {
+    return this.#options.router.rule.caretakerOf(hash, proposer, Number.POSITIVE_INFINITY) === proposer;
   }
 
   /** A replica lags on a key, or hands it over. Its frame has raised this node's clock above its promise. */

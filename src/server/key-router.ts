@@ -26,6 +26,7 @@ import type { LongKeys } from '../requests/long-keys.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { saltedHash } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
+import type { AskedQuorums } from '../serial/asked-quorums.js';
 import type { EvictionBudgets } from '../serial/collections/eviction-budgets.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
@@ -41,6 +42,7 @@ export interface KeyRouterOptions extends CounterRoutesOptions {
   readonly reads: KeyReads;
   readonly localReads: LocalReads;
   readonly router: SerialRouter;
+  readonly quorums: AskedQuorums;
   /** Evicts keys to free memory; undefined if eviction is turned off. */
   readonly evictor: Evictor | undefined;
   readonly budgets: Pick<EvictionBudgets, 'mustWait'>;
@@ -277,8 +279,9 @@ export class KeyRouter {
    * Retries a quorum read through Paxos, because its key turned out to be managed by Paxos. If earlier writes of its
    * connection to the key are still in flight, the read waits for them at the front of the key's queue.
    */
-  retryReadThroughPaxos(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
+  retryReadThroughPaxos(replyTo: ReplyContext, key: Uint8Array, hash: number, consistency: number): void {
     const operation = this.#options.router.createReadOperation(replyTo, Namespace.key, key, hash);
+    if (!this.#options.quorums.admit(operation, consistency)) return;
     if (!this.#tryBeginPaxosOperation(operation, replyTo.target, false, 0))
       this.#enqueuePaxosOperation(operation, replyTo.target, false, 0, true);
   }
@@ -315,8 +318,8 @@ export class KeyRouter {
     const proposer = router.rule.route(operation, false, true);
     const mayBegin = this.#canBeginWithoutReordering(session, hash, isWrite, true, proposer, isForwarded);
     const isBegun = mayBegin && !(proposer === self && this.#mustWaitForEviction(request));
-    if (isBegun) router.submit(operation, proposer);
-    else coordinator.pool.release(operation);
+    if (!isBegun) coordinator.pool.release(operation);
+    else if (this.#options.quorums.admit(operation, consistency)) router.submit(operation, proposer);
     return isBegun;
   }
 

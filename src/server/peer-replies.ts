@@ -38,12 +38,12 @@ export function routePeerReply(
       break;
     case 'replica':
       if (opcode === Opcode.readVersion) parts.reads.onReply(link, bytes, view, start, end);
-      else if ((frameCorrelation(view, start) & 0xffff) === HANDOVER_CORRELATION_ID_SUFFIX)
-        link.requests.onReply(bytes, view, start, end);
+      else if (isForLink(view, start)) link.requests.onReply(bytes, view, start, end);
       else parts.reads.onReadRepairAcknowledged(link, view, start, end);
       break;
     case 'acceptor':
       if (opcode === Opcode.serialPromise) parts.serial.coordinator.roundless.onReply(link, bytes, view, start, end);
+      else if (isForLink(view, start)) link.requests.onReply(bytes, view, start, end);
       else parts.serial.coordinator.onReply(link, bytes, view, start, end);
       break;
     case 'entries':
@@ -78,4 +78,9 @@ export function routePeerReply(
       else if (opcode === Opcode.topology) epochs.onReply(link, bytes, view, start, end);
       else link.requests.onReply(bytes, view, start, end);
   }
+}
+
+/** Whether a reply belongs to the link's own requests, and not to a quorum request with the same opcode. */
+function isForLink(view: DataView, start: number): boolean {
+  return (frameCorrelation(view, start) & 0xffff) === HANDOVER_CORRELATION_ID_SUFFIX;
 }

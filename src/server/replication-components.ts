@@ -50,6 +50,7 @@ import type { Replies } from '../requests/replies.js';
 import { Traces } from '../requests/traces.js';
 import { NODE_REMOVED } from '../requests/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
+import { AskedQuorums } from '../serial/asked-quorums.js';
 import { Ballots } from '../serial/ballots.js';
 import { CollectionCoordinator } from '../serial/collections/collection-coordinator.js';
 import { CollectionMachine } from '../serial/collections/collection-machine.js';
@@ -126,6 +127,7 @@ export class ReplicationComponents {
     readonly acceptor: SerialAcceptor;
     readonly coordinator: CollectionCoordinator;
     readonly router: SerialRouter;
+    readonly quorums: AskedQuorums;
     readonly pulls: MissingPageFetcher;
     readonly spreader: Spreader;
   };
@@ -241,8 +243,9 @@ export class ReplicationComponents {
     const coordinator = new CollectionCoordinator({ ...shared, acceptor, machine: new CollectionMachine(shared) });
     const spreader = new Spreader({ ...shared, coordinator });
     const promiseFor = coordinator.roundless.promiseFor.bind(coordinator.roundless);
-    const router = new SerialRouter({ ...shared, coordinator, spreader, promiseFor });
-    this.serial = { acceptor, coordinator, router, pulls, spreader };
+    const quorums = new AskedQuorums({ coordinator, repair: (...key) => this.serialMaintenance.repair(...key) });
+    const router = new SerialRouter({ ...shared, coordinator, quorums, spreader, promiseFor });
+    this.serial = { acceptor, coordinator, router, quorums, pulls, spreader };
     this.serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
     this.#collectionMaintenance = new CollectionMaintenance({
       ...shared,
@@ -257,7 +260,7 @@ export class ReplicationComponents {
     });
     this.reads = new KeyReads({
       ...shared,
-      onSerial: (replyTo, key, hash) => this.keys.retryReadThroughPaxos(replyTo, key, hash),
+      onSerial: (...read) => this.keys.retryReadThroughPaxos(...read),
     });
     const { writes, reads } = this;
     this.purger = new Purger({
@@ -288,6 +291,7 @@ export class ReplicationComponents {
       localReads,
       coordinator,
       router,
+      quorums,
       evictor,
       budgets: this.budgets,
     });
@@ -384,7 +388,14 @@ export class ReplicationComponents {
   get pending(): number {
     const { writes, reads, counters, forwarder, scans, serial, keys } = this;
     const plain = writes.pending + reads.pending + counters.adds.pending + counters.reads.pending + scans.pending;
-    return plain + forwarder.requests.pending + serial.coordinator.pending + keys.pending + this.ranges.pending;
+    return (
+      plain +
+      forwarder.requests.pending +
+      serial.coordinator.pending +
+      serial.quorums.pending +
+      keys.pending +
+      this.ranges.pending
+    );
   }
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
@@ -531,6 +542,7 @@ export class ReplicationComponents {
     this.ranges.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
+    this.serial.quorums.sweep();
     this.serial.spreader.sweep(nowMs);
     this.serial.pulls.sweep();
     this.serialMaintenance.tick(nowMs);

@@ -1,4 +1,4 @@
-import { MemDbError } from '@memdb/client';
+import { type Client, type CounterOptions, type Key, MemDbError } from '@memdb/client';
 import test from 'ava';
 import { Applications } from '../../src/provisioning/applications.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
@@ -76,7 +76,7 @@ test('a plain add whose answer is lost counts once, or is named while a node tha
     const to = new BackupStage(2, { nodes: 3 });
     const failed = new Set<string>();
     const counterOf = to.db.counter.bind(to.db);
-    to.db.counter = (name, options) => {
+    to.db.counter = ((name: Key, options?: CounterOptions) => {
       const counter = counterOf(name, options);
       const add = counter.add.bind(counter);
       return Object.assign(counter, {
@@ -88,7 +88,7 @@ test('a plain add whose answer is lost counts once, or is named while a node tha
           throw new MemDbError('timeout', 'No answer.', { outcome: 'unknown' });
         },
       });
-    };
+    }) as Client['counter'];
     if (isNodeAway) to.cluster.crash('n3');
     const { shortfalls } = await to.restore({ target: from.target() });
     t.deepEqual(shortfalls, isNodeAway ? ['2 values are not restored'] : []);

@@ -378,8 +378,6 @@ export class Client {
    * Reads `key` from several replicas, and returns the newest version along with each replica's answer. Fails with
    * `unavailable` or `timeout` if fewer than `replies` answer.
    *
-   * For a serial key, only a majority is awaited.
-   *
    * @example const { value, agreed, responses } = await db.quorumGet('user:1', { replies: 'all' });
    */
   quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult> {
@@ -562,7 +560,10 @@ export class Client {
    *
    * @example await db.counter('hits').add(1n);
    * @example await db.counter('logins:ada', { ttlMs: 60_000 }).add(1n);
+   * @example const ticket = await db.counter('tickets', { consistency: 'serial' }).add(1n);
    */
+  counter(name: Key, options: CounterOptions & { readonly consistency: 'serial' }): Counter<bigint>;
+  counter(name: Key, options?: CounterOptions): Counter;
   counter(name: Key, options?: CounterOptions): Counter {
     return new Counter(name, this.#calls, options);
   }

@@ -92,8 +92,8 @@ export interface WriteOptions extends OperationOptions {
 
 export interface AddOptions extends OperationOptions {
   /**
-   * How many replicas must have the add durably before it resolves; a `serial` add counts exactly once. Default `one`,
-   * regardless of the client's `consistency`.
+   * How many replicas must have the add durably before it resolves; a `serial` add counts exactly once. Default: the
+   * handle's `consistency`, or else `one`, regardless of the client's.
    */
   readonly consistency?: ConsistencyLevel;
 }
@@ -118,8 +118,13 @@ export interface EntriesOptions extends KeysOptions, ReadOptions {
   readonly cursor?: string | null | undefined;
 }
 
-/** For how long the adds through one handle of a counter count. Default: for ever. */
+/** The options of one handle of a counter. By default its adds are plain, and count for ever. */
 export interface CounterOptions {
+  /**
+   * The default consistency of the handle's calls. With `serial` each add counts exactly once and returns the sum, also
+   * while a node fails.
+   */
+  readonly consistency?: ConsistencyLevel | undefined;
   /** Each add counts for this many milliseconds, rounded up by at most a sixteenth or a second. */
   readonly ttlMs?: number | undefined;
   /** Each add counts until this time. A counter takes 256 different times. */
@@ -169,7 +174,7 @@ export interface CasOptions extends OperationOptions {
 }
 
 export interface QuorumGetOptions extends OperationOptions {
-  /** How many replicas must answer: a majority, all of them, or a number. Default `quorum`. */
+  /** How many replicas must answer: a majority, all of them, or a number. One above the replicas means all. Default `quorum`. */
   readonly replies?: 'quorum' | 'all' | number;
 }
 

@@ -39,8 +39,8 @@ export const WHILE_REACHABLE: RequestTerms = { timeoutMs: 0, isPatient: true, ou
 export const WHILE_CONNECTED: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: Number.POSITIVE_INFINITY };
 
 /**
- * The low 16 bits of every correlation id that a partition handover uses for `repair` requests. Quorum reads also send
- * `repair` requests, and skip such ids, so that the replies are not confused.
+ * The low 16 bits of the correlation id of every `repair` and `serialRead` that is sent from here. Quorum requests also send
+ * those, and skip such ids, so that the replies are not confused.
  */
 export const HANDOVER_CORRELATION_ID_SUFFIX = 0xffff;
 
@@ -66,7 +66,8 @@ export class OutgoingRequests {
     if (!this.#link.isUp) return false;
     const { turn, epoch } = this.#context;
     const count = ++this.#count;
-    const correlation = (opcode === Opcode.repair ? (count << 16) | HANDOVER_CORRELATION_ID_SUFFIX : count) >>> 0;
+    const isShared = opcode === Opcode.repair || opcode === Opcode.serialRead;
+    const correlation = (isShared ? (count << 16) | HANDOVER_CORRELATION_ID_SUFFIX : count) >>> 0;
     this.#requests.set(`${opcode} ${correlation}`, {
       terms,
       epoch: epoch(),

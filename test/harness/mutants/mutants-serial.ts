@@ -10,6 +10,22 @@ const COORDINATOR = 'dist/src/serial/coordinator.js';
 /** Planted in the Paxos rounds of serial keys, and in their interaction with plain operations. */
 export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
+    name: 'all-means-majority',
+    why: 'A request at consistency all on a serial key is answered as soon as a majority has decided.',
+    workload: 'serial',
+    file: 'dist/src/serial/asked-quorums.js',
+    find: ': consistency === Consistency.all;',
+    replace: ': false;',
+  },
+  {
+    name: 'any-answer-counts-for-all',
+    why: 'A replica counts towards consistency all although it still has an older state of the serial key.',
+    workload: 'serial',
+    file: 'dist/src/serial/polled-states.js',
+    find: '(isAny || !outranks(wanted, state))',
+    replace: 'true',
+  },
+  {
     name: 'promise-not-synced',
     why: 'An acceptor sends a promise before syncing it.',
     workload: 'serial',

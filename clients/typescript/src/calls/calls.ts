@@ -17,7 +17,7 @@ import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
 import { Form, LANE, type LaneOption, type Operation } from '../request/operation.js';
-import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
+import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
 import { isTraced, runCall, withCall } from '../request/tracing.js';
 import {
   checkedContent,
@@ -80,7 +80,7 @@ export class Calls {
 
   constructor({ dispatcher, statistics, settings, session, ports }: CallsContext) {
     this.level = encodeConsistency(settings.consistency);
-    this.ignored = new IgnoredOptions((message) => ports.warn?.(message));
+    this.ignored = new IgnoredOptions((message) => ports.warn?.(message), settings.consistency);
     this.prefix = new KeyPrefix(settings.keyPrefix);
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
@@ -178,6 +178,7 @@ export class Calls {
   ): Promise<Result> {
     if (form !== Form.quorum) this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
     else if (options?.replies === undefined) this.ignored.warnOf('quorumGet', options);
+    else this.ignored.warnOfReplies(options.replies, this.#dispatcher.routes?.replicas);
     let operation: Operation;
     try {
       const replies = form === Form.quorum ? encodeRequiredReplies(options?.replies ?? 'quorum') : undefined;
@@ -290,6 +291,7 @@ export class Calls {
       this.#checkOpen(options);
       const timeoutMs = this.timeoutOf(options);
       if (options?.consistency !== undefined) encodeConsistency(options.consistency);
+      this.ignored.warnOfAll(options);
       const call = { ask, read, timeoutMs, signal: options?.signal, lane: options?.[LANE], resolve, reject };
       this.#longCalls++;
       new SerialCall(this.#serialContext, call).start();
@@ -305,6 +307,8 @@ export class Calls {
   ): Promise<ManyResult<Result>[]> {
     this.ignored.warnOf(kind === 'set' ? 'a write' : 'a read', options);
     if (keys.length === 0) return [];
+    if (kind === 'set' && this.isSerial(options))
+      return this.#setSerially(keys, values, options) as Promise<ManyResult<Result>[]>;
     const { operations } = this.#dispatcher;
     this.#statistics.operations += keys.length;
     return new Promise((resolve) => {
@@ -333,6 +337,23 @@ export class Calls {
       operation.part = new BatchPart(batch, valid, false);
       this.#dispatcher.start(operation);
     });
+  }
+
+  /** A frame of a batch has no room for ids, without which a write could not take effect exactly once. */
+  #setSerially(
+    keys: readonly Key[],
+    values: readonly Value[],
+    options: CasOptions | undefined,
+  ): Promise<ManyResult<unknown>[]> {
+    const set = async (key: Key, at: number): Promise<ManyResult<unknown>> => {
+      try {
+        await this.runSerialWrite(Opcode.set, key, { next: checkedContent(values[at] as Value) }, options, readNothing);
+        return { key, value: undefined, error: undefined };
+      } catch (error) {
+        return { key, value: undefined, error: error as MemDbError };
+      }
+    };
+    return Promise.all(keys.map(set));
   }
 
   /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */

@@ -13,8 +13,10 @@ import {
 } from '@memdb/protocol';
 import type {
   AddOptions,
+  ConsistencyLevel,
   CounterOptions,
   Key,
+  OperationOptions,
   ReadOptions,
   SerialAddOptions,
   TryAddOptions,
@@ -50,13 +52,14 @@ export interface TryAddResult {
  * key of the same name. An add that would leave the 64-bit range fails with `counter-overflow`.
  *
  * The client never resends a plain add, so after an error with outcome `unknown` the add may or may not count. Adds
- * with consistency `serial` count exactly once.
+ * with consistency `serial` count exactly once. `Sum` is what an add returns at the handle's consistency.
  */
-export class Counter {
+export class Counter<Sum extends bigint | undefined = bigint | undefined> {
   readonly #name: Uint8Array;
   readonly #calls: Calls;
   readonly #lifetime: ReturnType<typeof expiryOf>;
   readonly #calledName: Key;
+  readonly #consistency: ConsistencyLevel | undefined;
 
   static {
     nameCalls(Counter.prototype, 'counter.', ['add', 'tryAdd', 'subtract', 'get', 'parts', 'delete'], (handle) => ({
@@ -68,13 +71,15 @@ export class Counter {
     if (options !== undefined) checkOptionNames(options);
     calls.ignored.warnOf('db.counter', options);
     this.#calledName = name;
+    this.#consistency = options?.consistency;
+    if (this.#consistency !== undefined) encodeConsistency(this.#consistency);
     this.#lifetime = expiryOf(options);
     this.#name = checkedPrefixBytes(calls.prefix.stored(name));
     this.#calls = calls;
   }
 
   /**
-   * Adds `amount`. At consistency `one`, the default, the promise resolves once one replica has the add durably; the
+   * Adds `amount`. At consistency `one`, the default unless the handle has another, the promise resolves once one replica has the add durably; the
    * others get it in the background. `quorum` and `all` wait for more replicas. All three resolve with undefined.
    *
    * At `serial` the add is linearizable and counts exactly once, however often it had to be sent. The promise resolves
@@ -85,19 +90,21 @@ export class Counter {
    * @example const ticket = await db.counter('tickets').add(1n, { consistency: 'serial' });
    */
   add(amount: bigint, options: SerialAddOptions): Promise<bigint>;
+  add(amount: bigint, options?: OperationOptions & { readonly consistency?: never }): Promise<Sum>;
   add(amount: bigint, options?: AddOptions): Promise<bigint | undefined>;
   async add(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
     this.#calls.ignored.warnOf('an add to a counter', options);
     const { ttlMs, expiresAtMs } = this.#lifetime;
-    if (options?.consistency === 'serial') {
+    const consistency = options?.consistency ?? this.#consistency ?? 'one';
+    if (consistency === 'serial') {
       return this.#calls.serial(
         serialAddOperation(this.#checkedName(), amount, ttlMs, expiresAtMs),
-        options,
+        { ...checkedOptions(options ?? {}), consistency },
         readSerialAddSum,
       );
     }
-    const level = encodeConsistency(options?.consistency ?? 'one');
+    const level = encodeConsistency(consistency);
     const body = withLifetime(encodeCounterAdd(level, this.#checkedName(), amount), ttlMs, expiresAtMs);
     const opcode = ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring;
     await this.#calls.prepared(this.#request(opcode, body, readNothing), options);
@@ -124,13 +131,15 @@ export class Counter {
       );
     this.#calls.ignored.warnOf('an add to a counter', limits);
     const operation = boundedAddOperation({ name: this.#checkedName(), amount, max, ...this.#lifetime });
-    const { applied, value, waitMs } = await this.#calls.serial(operation, limits, decodeBoundedAddReply);
+    const terms = { consistency: this.#consistency ?? 'serial', ...limits };
+    const { applied, value, waitMs } = await this.#calls.serial(operation, terms, decodeBoundedAddReply);
     const result = { added: applied, remaining: value < max ? max - value : 0n };
     return waitMs === undefined ? result : { ...result, retryAfterMs: waitMs };
   }
 
   /** Subtracts `amount`. Options and result are the same as for `add`. */
   subtract(amount: bigint, options: SerialAddOptions): Promise<bigint>;
+  subtract(amount: bigint, options?: OperationOptions & { readonly consistency?: never }): Promise<Sum>;
   subtract(amount: bigint, options?: AddOptions): Promise<bigint | undefined>;
   async subtract(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
@@ -169,8 +178,8 @@ export class Counter {
    * can be used again at once. After an error with outcome `unknown`, some adds may be removed; call it again.
    */
   async delete(options?: WriteOptions): Promise<void> {
-    const level = encodeConsistency(options?.consistency ?? 'quorum');
-    if (level === Consistency.one)
+    const level = this.#levelOf(options);
+    if (options?.consistency === 'one')
       throw badArgument("deleting a counter needs a majority: leave out consistency, or pass 'all'.");
     const body = encodeCounterAdd(level === Consistency.all ? level : Consistency.quorum, this.#checkedName(), 0n);
     await this.#calls.prepared(this.#request(Opcode.counterDelete, body, readNothing), options);
@@ -178,9 +187,13 @@ export class Counter {
 
   async #read<Result>(opcode: Opcode, read: ReadBody<Result>, options: ReadOptions | undefined): Promise<Result> {
     this.#calls.ignored.warnOf('a read', options);
-    const level = options?.consistency === undefined ? this.#calls.level : encodeConsistency(options.consistency);
-    const body = encodeCounterGet(level, this.#checkedName());
+    const body = encodeCounterGet(this.#levelOf(options), this.#checkedName());
     return this.#calls.prepared(this.#request(opcode, body, read), options);
+  }
+
+  #levelOf(options: ReadOptions | undefined): number {
+    const consistency = options?.consistency ?? this.#consistency;
+    return consistency === undefined ? this.#calls.level : encodeConsistency(consistency);
   }
 
   #checkedName(): Uint8Array {

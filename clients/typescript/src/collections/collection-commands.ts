@@ -45,6 +45,7 @@ export class CollectionCommands {
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
     this.#calls.ignored.warnOf('a read', options);
+    this.#calls.ignored.warnOfAll(options);
     return this.#run(command, options, false, (key, words, limits) =>
       this.#calls.prepared(queryRequest(key, [words], answerReader(read)), limits),
     );
@@ -63,6 +64,7 @@ export class CollectionCommands {
   /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
   createSeries(options: OperationOptions | undefined): Query {
     this.#calls.ignored.warnOf('a read', options);
+    this.#calls.ignored.warnOfAll(options);
     const send = this.#calls.createSeriesSender(options);
     return (command, read) =>
       this.#run(command, options, false, (key, words) => send(queryRequest(key, [words], answerReader(read))));

@@ -41,6 +41,7 @@ export class TransactionCall {
     this.#noun = noun;
     this.#context = context;
     this.#timeoutMs = context.calls.timeoutOf(options);
+    context.calls.ignored.warnOfAll(options);
     this.#signal = options?.signal;
     this.#endMs = context.ports.clock.monotonicMs() + this.#timeoutMs;
     this.#turnTimer = new Alarm(context.ports.timers);

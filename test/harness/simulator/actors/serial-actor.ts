@@ -9,6 +9,7 @@ import {
   Resolution,
   type SerialRequest,
 } from '@memdb/protocol';
+import { checkHeldByAll } from '../checks/held-by-all.js';
 import type { SeenStamp } from '../checks/history.js';
 import {
   appliedOutput,
@@ -28,6 +29,8 @@ const TIMEOUT_MS = 600;
 const ATTEMPTS_MAX = 4;
 /** Share of serial writes that use the operation `change`. */
 const CHANGE_SHARE = 0.3;
+/** Share of plain operations at consistency `all`. */
+const ALL_SHARE = 0.2;
 const PLAIN_SET = 'plain set';
 /** Times to live, from shorter than a retry to longer than a run. */
 const TTLS_MS = [5, 50, 200, 1000, 150_000];
@@ -48,10 +51,11 @@ export class SerialActor implements Actor {
   readonly #context: WorkloadContext;
   readonly #name: string;
   readonly #random: SimRandom;
-  /** Separate generators for times to live, stray attempts and `change`, so that they do not shift other draws. */
+  /** Separate generators for times to live, stray attempts, `change` and levels, so that they do not shift other draws. */
   readonly #ttls: SimRandom;
   readonly #strays: SimRandom;
   readonly #changes: SimRandom;
+  readonly #levels: SimRandom;
   /** The serial writes so far. `isFirstLate`: the first attempt is delayed, and may still arrive as a stray. */
   readonly #written: { readonly event: SerialEvent; readonly id: OperationId; isFirstLate: boolean }[] = [];
   readonly #connections: BareConnections;
@@ -72,6 +76,7 @@ export class SerialActor implements Actor {
     this.#ttls = this.#random.fork('ttl');
     this.#strays = this.#random.fork('stray');
     this.#changes = this.#random.fork('change');
+    this.#levels = this.#random.fork('level');
     this.#connections = new BareConnections(context.world, name, context.options.tenancy.key);
     this.#sessionLow = this.#random.uint32();
     this.#sessionHigh = this.#random.uint32();
@@ -143,30 +148,41 @@ export class SerialActor implements Actor {
     const event = this.#begin(key, { kind: 'set', value }, PLAIN_SET);
     this.#context.workload.serial.onPlainWrite(event);
     connection.observe(this.#counter);
-    const done = this.#once(event, connection, this.#onPlain(event));
-    connection.set(key, value, LEVEL.quorum, done, TIMEOUT_MS, event.ttlMs);
+    const { level, done } = this.#plain(event, connection);
+    connection.set(key, value, level, done, TIMEOUT_MS, event.ttlMs);
   }
 
   #plainDelete(connection: BareClient, key: string): void {
     const event = this.#begin(key, { kind: 'set', value: undefined }, 'plain delete');
     this.#context.workload.serial.onPlainWrite(event);
     connection.observe(this.#counter);
-    connection.delete(key, LEVEL.quorum, this.#once(event, connection, this.#onPlain(event)), TIMEOUT_MS);
+    const { level, done } = this.#plain(event, connection);
+    connection.delete(key, level, done, TIMEOUT_MS);
   }
 
   #plainGet(connection: BareClient, key: string): void {
     const event = this.#begin(key, { kind: 'get' }, 'plain get');
-    connection.get(key, LEVEL.quorum, this.#once(event, connection, this.#onPlain(event)), TIMEOUT_MS);
+    const { level, done } = this.#plain(event, connection);
+    connection.get(key, level, done, TIMEOUT_MS);
   }
 
-  #onPlain(event: SerialEvent): (reply: BareReply) => void {
-    return (reply) => {
+  /** Draws the consistency of a plain operation, and returns what takes its reply. */
+  #plain(event: SerialEvent, connection: BareClient): { level: number; done: (reply: BareReply) => void } {
+    const { cluster, broken } = this.#context;
+    const level = this.#levels.chance(ALL_SHARE) ? LEVEL.all : LEVEL.quorum;
+    const epoch = cluster.topology?.epoch;
+    const done = this.#once(event, connection, (reply) => {
       const { error } = reply;
       if (error !== undefined) {
         this.#note(event, () => `is refused, ${error.outcome}: ${error.message}`);
         this.#fail(event, error.outcome);
-      } else this.#answer(event, this.#outputOf(event, reply), reply);
-    };
+        return;
+      }
+      // The stamp of an absent key may be a purge watermark, which differs between the replicas.
+      if (level === LEVEL.all && !reply.absent) checkHeldByAll(cluster, event.key, reply, epoch, broken);
+      this.#answer(event, this.#outputOf(event, reply), reply);
+    });
+    return { level, done };
   }
 
   #serialOp(connection: BareClient, key: string, asked: RegisterRequest): void {

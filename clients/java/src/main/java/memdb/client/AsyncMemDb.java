@@ -163,13 +163,23 @@ public final class AsyncMemDb {
   }
 
   /** As {@link MemDb#counter(String, Option)}. Invalid arguments throw at once. */
-  public AsyncCounter counter(String name, Option expiry) {
-    return counter(Arguments.bytes(name), expiry);
+  public AsyncCounter counter(String name, Option option) {
+    return counter(Arguments.bytes(name), option);
   }
 
   /** As {@link #counter(String, Option)}, for a name of any bytes. */
-  public AsyncCounter counter(byte[] name, Option expiry) {
-    return new AsyncCounter(calls, name, expiry);
+  public AsyncCounter counter(byte[] name, Option option) {
+    return new AsyncCounter(calls, name, option);
+  }
+
+  /** As {@link MemDb#counter(String, Option, Consistency)}. Invalid arguments throw at once. */
+  public AsyncCounter counter(String name, Option expiry, Consistency consistency) {
+    return counter(Arguments.bytes(name), expiry, consistency);
+  }
+
+  /** As {@link #counter(String, Option, Consistency)}, for a name of any bytes. */
+  public AsyncCounter counter(byte[] name, Option expiry, Consistency consistency) {
+    return new AsyncCounter(calls, name, expiry, consistency);
   }
 
   /** As {@link MemDb#lock(String, Option...)}. */

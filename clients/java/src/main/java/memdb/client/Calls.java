@@ -38,6 +38,8 @@ final class Calls {
 
   Call<QuorumResult> quorumGet(byte[] key, Option[] options) {
     Choices choices = new Choices("quorumGet", Choices.REPLIES, options);
+    if (choices.replies == 0) Warnings.unlessMajority(settings.consistency());
+    else Warnings.unlessEnough(choices.replies, engine.loop.get(() -> engine.connections.topology));
     return plain(KeyRequests.quorumGet(choices.replies, existing(key)), choices);
   }
 
@@ -59,16 +61,19 @@ final class Calls {
 
   Call<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option[] options) {
     Choices choices = new Choices("cas", Choices.TTL, options);
+    Warnings.unlessMajority(settings.consistency());
     return serial(casRequest(key, expected, next, choices).map(CasResult::applied), choices);
   }
 
   Call<CasResult> compareAndSet(byte[] key, byte[] expected, byte[] next, Option[] options) {
     Choices choices = new Choices("compareAndSet", Choices.TTL, options);
+    Warnings.unlessMajority(settings.consistency());
     return serial(casRequest(key, expected, next, choices), choices);
   }
 
   Call<ChangeResult> change(byte[] key, Change change, Option[] options) {
     Choices choices = new Choices("change", Choices.TIMEOUT, options);
+    Warnings.unlessMajority(settings.consistency());
     return serial(SerialRequest.change(written(key), Arguments.given("change", change)), choices);
   }
 
@@ -94,43 +99,45 @@ final class Calls {
     return setMany(Arguments.given("collection of entries", entries), byte[]::clone, options);
   }
 
-  Call<Long> add(byte[] name, long amount, boolean subtracts, Expiry expiry, Option[] options) {
+  Call<Long> add(byte[] name, long amount, boolean subtracts, CounterTerms terms, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);
-    if (choices.consistencyOr(Consistency.SERIAL) != Consistency.SERIAL) {
+    if (terms.of(choices, Consistency.SERIAL) != Consistency.SERIAL) {
       throw Failures.badArgument(call + " is always serial; " + call + "Plain takes the other consistencies.");
     }
-    return serial(SerialRequest.add(written(name), amount, subtracts, expiry), choices);
+    return serial(SerialRequest.add(written(name), amount, subtracts, terms.expiry()), choices);
   }
 
-  Call<TryAddResult> tryAdd(byte[] name, long amount, long max, Expiry expiry, Option[] options) {
+  Call<TryAddResult> tryAdd(byte[] name, long amount, long max, CounterTerms terms, Option[] options) {
     Choices choices = new Choices("tryAdd", Choices.TIMEOUT, options);
     if (amount < 1 || max < 0) {
       throw Failures.badArgument("tryAdd takes an amount from 1 and a max from 0, not " + amount + " and " + max + ".");
     }
-    return serial(SerialRequest.tryAdd(written(name), amount, max, expiry), choices);
+    Warnings.unlessMajority(terms.consistency());
+    return serial(SerialRequest.tryAdd(written(name), amount, max, terms.expiry()), choices);
   }
 
-  Call<Void> addPlain(byte[] name, long amount, boolean subtracts, Expiry expiry, Option[] options) {
+  Call<Void> addPlain(byte[] name, long amount, boolean subtracts, CounterTerms terms, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call + "Plain", Choices.CONSISTENCY, options);
-    Consistency consistency = choices.consistencyOr(Consistency.ONE);
+    Consistency consistency = terms.of(choices, Consistency.ONE);
     if (consistency == Consistency.SERIAL) throw Failures.badArgument(call + "Plain is never serial; " + call + " is.");
+    Expiry expiry = terms.expiry();
     return plain(KeyRequests.counterAdd(consistency.level, written(name), amount, subtracts, expiry), choices);
   }
 
-  Call<Long> getCounter(byte[] name, Option[] options) {
-    return read("get", name, options, KeyRequests::counterGet);
+  Call<Long> getCounter(byte[] name, CounterTerms terms, Option[] options) {
+    return readCounter("get", name, terms, options, KeyRequests::counterGet);
   }
 
-  Call<List<CounterPart>> counterParts(byte[] name, Option[] options) {
-    return read("parts", name, options, KeyRequests::counterParts);
+  Call<List<CounterPart>> counterParts(byte[] name, CounterTerms terms, Option[] options) {
+    return readCounter("parts", name, terms, options, KeyRequests::counterParts);
   }
 
-  Call<Void> deleteCounter(byte[] name, Option[] options) {
+  Call<Void> deleteCounter(byte[] name, CounterTerms terms, Option[] options) {
     Choices choices = new Choices("delete", Choices.CONSISTENCY, options);
-    Consistency asked = choices.consistencyOr(Consistency.QUORUM);
-    if (asked == Consistency.ONE) {
+    Consistency asked = terms.of(choices, settings.consistency());
+    if (choices.consistencyOr(null) == Consistency.ONE) {
       throw Failures.badArgument("Deleting a counter needs a majority: leave out the consistency, or pass ALL.");
     }
     Consistency consistency = asked == Consistency.ALL ? asked : Consistency.QUORUM;
@@ -139,28 +146,35 @@ final class Calls {
 
   Call<FencedLock> lock(byte[] name, Option[] options) {
     Choices choices = new Choices("lock", Choices.LOCK, options);
+    Warnings.unlessMajority(settings.consistency());
     return new LockWaiter<>(engine, written(name).clone(), true, choices, lock -> lock);
   }
 
   Call<Optional<FencedLock>> tryLock(byte[] name, Option[] options) {
     Choices choices = new Choices("tryLock", Choices.LOCK, options);
+    Warnings.unlessMajority(settings.consistency());
     return new LockWaiter<>(engine, written(name).clone(), false, choices, Optional::ofNullable);
   }
 
   HashCalls<String> hash(byte[] key) {
-    return new HashCalls<>(engine, written(key), Elements.TEXT);
+    return new HashCalls<>(engine, collection(key), Elements.TEXT);
   }
 
   SetCalls<String> setOf(byte[] key) {
-    return new SetCalls<>(engine, written(key), Elements.TEXT);
+    return new SetCalls<>(engine, collection(key), Elements.TEXT);
   }
 
   SortedSetCalls<String> sortedSet(byte[] key) {
-    return new SortedSetCalls<>(engine, written(key), Elements.TEXT);
+    return new SortedSetCalls<>(engine, collection(key), Elements.TEXT);
   }
 
   ListCalls<String> list(byte[] key) {
-    return new ListCalls<>(engine, written(key), Elements.TEXT);
+    return new ListCalls<>(engine, collection(key), Elements.TEXT);
+  }
+
+  private byte[] collection(byte[] key) {
+    Warnings.unlessMajority(settings.consistency());
+    return written(key);
   }
 
   /** The stored name of a key or counter that is written. */
@@ -180,6 +194,11 @@ final class Calls {
   private <T> Call<T> read(String call, byte[] key, Option[] options, Read<T> read) {
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);
     return plain(read.at(choices.consistencyOr(settings.consistency()).level, existing(key)), choices);
+  }
+
+  private <T> Call<T> readCounter(String call, byte[] name, CounterTerms terms, Option[] options, Read<T> read) {
+    Choices choices = new Choices(call, Choices.CONSISTENCY, options);
+    return plain(read.at(terms.of(choices, settings.consistency()).level, existing(name)), choices);
   }
 
   private <K, V> Call<List<KeyResult<V>>> getMany(

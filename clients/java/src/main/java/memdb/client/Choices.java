@@ -15,7 +15,8 @@ final class Choices {
   static final Set<NamedOption.Name> REPLIES = taking(NamedOption.Name.REPLIES);
   static final Set<NamedOption.Name> WATCH = taking(NamedOption.Name.FROM, NamedOption.Name.COLLECTIONS);
   static final Set<NamedOption.Name> LOCK = taking(NamedOption.Name.LEASE);
-  static final Set<NamedOption.Name> COUNTER = EnumSet.of(NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
+  static final Set<NamedOption.Name> COUNTER =
+      EnumSet.of(NamedOption.Name.CONSISTENCY, NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
 
   private Consistency consistency;
   private long timeoutMs;

@@ -12,12 +12,12 @@ import java.util.List;
 public final class Counter {
   private final Calls calls;
   private final byte[] name;
-  private final Expiry expiry;
+  private final CounterTerms terms;
 
   Counter(Calls calls, byte[] name, Option... options) {
     this.calls = calls;
     this.name = Arguments.key(name).clone();
-    expiry = new Choices("counter", Choices.COUNTER, options).expiry;
+    terms = CounterTerms.of(options);
   }
 
   /**
@@ -26,7 +26,7 @@ public final class Counter {
    * @return the new sum of all serial adds, which is the counter's value if it gets no plain adds
    */
   public long add(long amount, Option... options) {
-    return calls.add(name, amount, false, expiry, options).await();
+    return calls.add(name, amount, false, terms, options).await();
   }
 
   /**
@@ -34,35 +34,35 @@ public final class Counter {
    * handle's {@link Option#ttl} that is a rate limiter, and without an expiry a quota. The amount is positive.
    */
   public TryAddResult tryAdd(long amount, long max, Option... options) {
-    return calls.tryAdd(name, amount, max, expiry, options).await();
+    return calls.tryAdd(name, amount, max, terms, options).await();
   }
 
   /** As {@link #add}, with the opposite sign. */
   public long subtract(long amount, Option... options) {
-    return calls.add(name, amount, true, expiry, options).await();
+    return calls.add(name, amount, true, terms, options).await();
   }
 
   /**
-   * Adds at {@link Consistency#ONE}, unless an option names another level, whatever the client's default is. An add
-   * that was sent is never sent again, so it may count after a failure of unknown outcome.
+   * Adds at {@link Consistency#ONE}, unless the call or the handle names another level, whatever the client's default
+   * is. An add that was sent is never sent again, so it may count after a failure of unknown outcome.
    */
   public void addPlain(long amount, Option... options) {
-    calls.addPlain(name, amount, false, expiry, options).await();
+    calls.addPlain(name, amount, false, terms, options).await();
   }
 
   /** As {@link #addPlain}, with the opposite sign. */
   public void subtractPlain(long amount, Option... options) {
-    calls.addPlain(name, amount, true, expiry, options).await();
+    calls.addPlain(name, amount, true, terms, options).await();
   }
 
   /** {@return the sum of all adds, serial and plain} A quorum read counts every add acknowledged by a quorum. */
   public long get(Option... options) {
-    return calls.getCounter(name, options).await();
+    return calls.getCounter(name, terms, options).await();
   }
 
   /** {@return the counter's value by expiry, the soonest first} It is empty if the counter does not exist. */
   public List<CounterPart> parts(Option... options) {
-    return calls.counterParts(name, options).await();
+    return calls.counterParts(name, terms, options).await();
   }
 
   /**
@@ -70,6 +70,6 @@ public final class Counter {
    * The name can be used again at once. After a failure of unknown outcome some adds may be removed; call it again.
    */
   public void delete(Option... options) {
-    calls.deleteCounter(name, options).await();
+    calls.deleteCounter(name, terms, options).await();
   }
 }

@@ -237,18 +237,29 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * {@return the counter of this name, as a handle whose adds expire}
+   * {@return the counter of this name, as a handle whose adds expire, or whose calls have a consistency}
    *
-   * @param expiry {@link Option#expiresAt}, or {@link Option#ttl}, which counts from each add and is rounded up by at
-   *     most a sixteenth or a second
+   * @param option {@link Option#expiresAt}; {@link Option#ttl}, which counts from each add and is rounded up by at
+   *     most a sixteenth or a second; or a {@link Consistency} for the calls that name none. A handle at
+   *     {@link Consistency#SERIAL} refuses plain adds, and one at another level refuses {@link Counter#add}
    */
-  public Counter counter(String name, Option expiry) {
-    return counter(Arguments.bytes(name), expiry);
+  public Counter counter(String name, Option option) {
+    return counter(Arguments.bytes(name), option);
   }
 
   /** As {@link #counter(String, Option)}, for a name of any bytes. */
-  public Counter counter(byte[] name, Option expiry) {
-    return new Counter(calls, name, expiry);
+  public Counter counter(byte[] name, Option option) {
+    return new Counter(calls, name, option);
+  }
+
+  /** As {@link #counter(String, Option)}, with an expiry and a consistency. */
+  public Counter counter(String name, Option expiry, Consistency consistency) {
+    return counter(Arguments.bytes(name), expiry, consistency);
+  }
+
+  /** As {@link #counter(String, Option, Consistency)}, for a name of any bytes. */
+  public Counter counter(byte[] name, Option expiry, Consistency consistency) {
+    return new Counter(calls, name, expiry, consistency);
   }
 
   /**
