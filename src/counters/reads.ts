@@ -234,7 +234,11 @@ export class CounterReads extends QuorumReads<CounterRead> {
     const { store } = this.#options;
     this.awaitDurable(read, lsn);
     // In the other modes `onDurable` is called after every sync anyway.
-    if (store.durability === 'interval') store.whenSynced(() => this.onDurable(store.syncedLsn));
+    if (store.durability === 'interval') store.whenSynced(() => this.onDurable());
+  }
+
+  override onDurable(): void {
+    super.onDurable(this.#options.store.syncedLsn);
   }
 
   protected override onLocalLogDurable(read: CounterRead): void {

@@ -3,6 +3,7 @@ import { Queue } from '../model/queue.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ReplyContext, Request } from '../requests/request.js';
+import type { RequestsInFlight } from '../requests/requests-in-flight.js';
 import { Scan } from './scan.js';
 import { REPLICAS_BUSY_ERROR, ScanRead, ScanReads, type ScanReadsOptions, supportsScan } from './scan-reads.js';
 
@@ -27,7 +28,7 @@ export interface ScansOptions extends ScanReadsOptions {
  * key. By the same intersection, a key is left out if its deletion was acknowledged before the page was asked for.
  * The same holds for each entry of a counter.
  */
-export class Scans {
+export class Scans implements RequestsInFlight {
   readonly reads: ScanReads;
   readonly #options: ScansOptions;
   readonly #answeredPagesMetric: Counter;
@@ -60,6 +61,22 @@ export class Scans {
    */
   scanCandidates(replyTo: ReplyContext, place: ScanPlace, prefix: Uint8Array): void {
     this.#admit(replyTo, place, prefix, true);
+  }
+
+  onEpoch(): void {
+    this.reads.onEpoch();
+  }
+
+  onSilent(member: number): void {
+    this.reads.onSilent(member);
+  }
+
+  onLost(member: number): void {
+    this.reads.onLost(member);
+  }
+
+  onDurable(lsn: number): void {
+    this.reads.onDurable(lsn);
   }
 
   sweep(nowMs: number): void {

@@ -6,6 +6,7 @@ import type { Turn } from '../ports/turn.js';
 import { type RequestDeadlines, timeoutOnWire } from '../requests/deadlines.js';
 import { READ_TIMEOUT, READ_UNAVAILABLE } from '../requests/read-errors.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
+import type { RequestsInFlight } from '../requests/requests-in-flight.js';
 import type { Traces } from '../requests/traces.js';
 import { unavailable } from '../requests/write-errors.js';
 import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from './quorum-requests.js';
@@ -91,7 +92,7 @@ export class QuorumRead extends QuorumRequest {
  *
  * Invariant: a quorum durably holds every result that is returned to a client, or something newer.
  */
-export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R> {
+export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R> implements RequestsInFlight {
   readonly #options: QuorumReadsOptions;
   #readsAwaitingDurability: R[] = [];
 
@@ -197,6 +198,14 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     for (const read of this.all()) {
       read.leftOut = 0;
       this.start(read);
+    }
+  }
+
+  /** Hedges the reads that wait for the member. */
+  onSilent(member: number): void {
+    for (const read of this.all()) {
+      const at = read.set.members.indexOf(member);
+      if (read.id !== 0 && at !== -1 && (read.done & (1 << at)) === 0) this.#contactRemainingReplicas(read);
     }
   }
 

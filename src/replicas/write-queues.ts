@@ -4,6 +4,7 @@ import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js'
 import type { Counter } from '../ports/telemetry.js';
 import type { Deadline, RequestDeadlines } from '../requests/deadlines.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
+import type { RequestsInFlight } from '../requests/requests-in-flight.js';
 import { unavailable } from '../requests/write-errors.js';
 import type { OutgoingStream } from './outgoing-stream.js';
 import { PendingWrites } from './pending-writes.js';
@@ -32,7 +33,7 @@ const REPLICAS_MAX = 16;
  * reconfiguration as many of the next replicas too, or a concurrent write that has overwritten it. No acknowledgement
  * counts for another stamp, or in another epoch.
  */
-export abstract class WriteQueues {
+export abstract class WriteQueues implements RequestsInFlight {
   readonly #options: WriteQueuesOptions;
   protected queues: PendingWrites[] = [];
   protected quorums: Quorum[] = [];
@@ -104,6 +105,20 @@ export abstract class WriteQueues {
       const set = this.replicaSetOfQueue(lane);
       return isQuorum(set, this.#reachableMaskBySet[set.index], quorum) ? 1 : 0;
     });
+  }
+
+  /** A write is streamed to all replicas, and waits for whichever answer. So it has nobody else to ask. */
+  onSilent(): void {}
+
+  /** A write cannot be taken back, so it waits until its deadline for the member to return. */
+  onLost(): void {}
+
+  onDurable(): void {
+    this.release();
+  }
+
+  sweep(): void {
+    this.expire();
   }
 
   /** Why a write could not be acknowledged now; undefined while enough replicas can be reached. Hot path. */
@@ -242,7 +257,7 @@ export abstract class WriteQueues {
   }
 
   /** Answers writes that have passed their deadline. Their outcome is unknown, because they may be stored somewhere. */
-  expire(): void {
+  protected expire(): void {
     this.timeouts.value += this.#failWrites(this.isOverdue, this.timeout);
   }
 

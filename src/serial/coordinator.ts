@@ -21,6 +21,7 @@ import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-r
 import type { LongReplies } from '../requests/long-replies.js';
 import type { Replies, ReplyError } from '../requests/replies.js';
 import { withOutcome } from '../requests/replies.js';
+import type { RequestsInFlight } from '../requests/requests-in-flight.js';
 import { KEY_QUEUE_FULL_ERROR, TOO_MANY_QUEUED_BYTES_ERROR } from '../requests/serial-errors.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import { writeOperationReply } from './answer.js';
@@ -59,7 +60,10 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOp
  * operations (docs/design/serial-keys.md#rounds). Any replica may propose; `SerialRouter` picks one per key at a time.
  * A node runs the subclass `CollectionCoordinator`, which differs only for commands.
  */
-export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext<RoundDriver> {
+export class SerialCoordinator
+  extends QuorumRequests<RoundDriver>
+  implements SerialContext<RoundDriver>, RequestsInFlight
+{
   readonly options: SerialCoordinatorOptions;
   readonly proposer: Proposer;
   readonly streamed: StreamedProposals;
@@ -264,6 +268,13 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   /** Fails all operations, because this node is no longer a member. */
   failAllOperations(why: ReplyError): void {
     for (const driver of this.inFlight.all()) driver.failAllOperations(why);
+  }
+
+  /** A round asks all replicas, and goes on with whichever majority answers. */
+  onSilent(): void {}
+
+  onDurable(): void {
+    this.streamed.advanceAcknowledgedProposals();
   }
 
   override onLost(member: number): void {

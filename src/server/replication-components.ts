@@ -47,6 +47,7 @@ import { LongKeys } from '../requests/long-keys.js';
 import { LongReplies } from '../requests/long-replies.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import type { Replies } from '../requests/replies.js';
+import type { RequestsInFlight } from '../requests/requests-in-flight.js';
 import { Traces } from '../requests/traces.js';
 import { NODE_REMOVED } from '../requests/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
@@ -107,6 +108,8 @@ export interface ReplicationComponentsOptions {
   readonly databaseLimitsOf: (settings: WireTopology['settings']) => ReadonlyMap<number, DatabaseLimit>;
 }
 
+export type RequestKind = 'writes' | 'reads' | 'counterAdds' | 'counterReads' | 'scans' | 'ranges' | 'serial';
+
 /**
  * Creates the parts of a node that handle data (plain writes and reads, counters, serial keys, scans, anti-entropy, and
  * a stream to every other member) and wires them together. It passes events on to them: epochs, links,
@@ -151,6 +154,9 @@ export class ReplicationComponents {
   readonly scanPages: ScanPages;
   readonly scans: Scans;
   readonly ranges: Ranges;
+  /** Each kind of request that waits for replicas. They learn of an event in this order. */
+  readonly requests: Readonly<Record<RequestKind, RequestsInFlight>>;
+  readonly #inFlight: readonly RequestsInFlight[];
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: (OutgoingStream | undefined)[];
   readonly outgoing: OutgoingStreams;
@@ -194,7 +200,7 @@ export class ReplicationComponents {
     const traces = new Traces({ ...options, log: options.operationLog });
     const longKeys = new LongKeys(options);
     const longReplies = new LongReplies({ ...options, format: () => sets.format });
-    const health = new Health({ ...options, sets, streams });
+    const health = new Health({ ...options, sets, streams, onSilent: (member) => this.#onSilent(member) });
     const deadlines = new RequestDeadlines({ ...options, health });
     const forwarder = new Forwarder<SerialOperation>({
       ...options,
@@ -305,6 +311,16 @@ export class ReplicationComponents {
     );
     this.scans = new Scans({ ...shared, pages: this.scanPages });
     this.ranges = new Ranges(shared);
+    this.requests = {
+      writes,
+      reads,
+      counterAdds: this.counters.adds,
+      counterReads: this.counters.reads,
+      scans: this.scans,
+      ranges: this.ranges,
+      serial: coordinator,
+    };
+    this.#inFlight = Object.values(this.requests);
     this.#sweeps = new SweepTimer({ timers, sweep: this.#runPeriodicChecks, hasWork: this.#hasWork });
     this.#sweeps.run();
     this.#saveCursorsPeriodically();
@@ -341,15 +357,9 @@ export class ReplicationComponents {
     }
     this.outgoing.setMembers(isMember ? topology.nodes : []);
     this.health.refresh();
-    this.writes.onEpoch();
     this.#streamPositions.onEpoch(topology.epoch, this.streams);
-    this.reads.onEpoch();
-    this.counters.adds.onEpoch();
-    this.counters.reads.onEpoch();
     this.serial.pulls.onEpoch();
-    this.serial.coordinator.onEpoch();
-    this.scans.reads.onEpoch();
-    this.ranges.onEpoch(topology);
+    for (const requests of this.#inFlight) requests.onEpoch(topology);
     this.antiEntropy.onEpoch(topology);
     this.purger.onEpoch(topology);
     this.#evictor?.onLivenessChanged();
@@ -386,16 +396,8 @@ export class ReplicationComponents {
 
   /** Number of client requests that are not answered yet. */
   get pending(): number {
-    const { writes, reads, counters, forwarder, scans, serial, keys } = this;
-    const plain = writes.pending + reads.pending + counters.adds.pending + counters.reads.pending + scans.pending;
-    return (
-      plain +
-      forwarder.requests.pending +
-      serial.coordinator.pending +
-      serial.quorums.pending +
-      keys.pending +
-      this.ranges.pending
-    );
+    const others = this.forwarder.requests.pending + this.serial.quorums.pending + this.keys.pending;
+    return this.#inFlight.reduce((sum, { pending }) => sum + pending, others);
   }
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
@@ -442,22 +444,20 @@ export class ReplicationComponents {
   onDown(link: PeerLink): void {
     this.streams[link.number]?.close();
     this.antiEntropy.onDown(link);
-    this.ranges.onLost(link.number);
-    this.serial.coordinator.onLost(link.number);
   }
 
-  /** Called when the failure detector finds a member reachable again, or unreachable. */
+  #onSilent(member: number): void {
+    for (const requests of this.#inFlight) requests.onSilent(member);
+  }
+
+  /** Called when the failure detector finds a member reachable again, or unreachable. That also follows each `onDown`. */
   onLiveness(member: number, reachable: boolean): void {
     this.health.refresh();
     this.writes.onLiveness();
     this.counters.adds.onLiveness();
     this.#evictor?.onLivenessChanged();
     if (reachable) return;
-    this.reads.onLost(member);
-    this.counters.reads.onLost(member);
-    this.scans.reads.onLost(member);
-    this.ranges.onLost(member);
-    this.serial.coordinator.onLost(member);
+    for (const requests of this.#inFlight) requests.onLost(member);
     // A silent member may still answer. The forwarder notices by itself if it does not.
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
   }
@@ -466,25 +466,13 @@ export class ReplicationComponents {
   onDurable(lsn: number): void {
     // Traces first: an answer ends its trace, which would then lack the time of the sync.
     this.traces.onDurable(lsn);
-    this.writes.release();
-    this.serial.coordinator.streamed.advanceAcknowledgedProposals();
-    this.reads.onDurable(lsn);
-    this.scans.reads.onDurable(lsn);
-    this.ranges.onDurable(lsn);
-    this.#resumeCounterOperationsAfterSync();
+    for (const requests of this.#inFlight) requests.onDurable(lsn);
   }
 
-  /**
-   * Continues the counter operations whose records are synced. Counters always wait for a sync, whatever
-   * `storage.durability` is.
-   */
-  #resumeCounterOperationsAfterSync(): void {
-    this.counters.adds.release();
-    this.counters.reads.onDurable(this.#options.store.syncedLsn);
-  }
-
+  /** Counters always wait for a sync, whatever `storage.durability` is. */
   readonly #onCountersSynced = (): void => {
-    this.#resumeCounterOperationsAfterSync();
+    this.counters.adds.onDurable();
+    this.counters.reads.onDurable();
     // The streams may now send the entries that they held back.
     this.#options.turn.wake();
   };
@@ -530,17 +518,11 @@ export class ReplicationComponents {
     this.lags.sweep(nowMs);
     this.longKeys.sweep(nowMs);
     this.health.sweep(nowMs, intervalMs);
-    this.writes.expire();
     this.#options.held.expire(nowMs, (deadline) => this.#deadlines.isOverdueAt(deadline, this.self));
-    this.reads.sweep(nowMs);
-    this.counters.adds.expire();
-    this.counters.reads.sweep(nowMs);
+    for (const requests of this.#inFlight) requests.sweep(nowMs);
     this.forwarder.sweep();
     this.#evictor?.tick();
     this.#expiry.tick(intervalMs / SWEEP_INTERVAL_MS);
-    this.scans.sweep(nowMs);
-    this.ranges.sweep(nowMs);
-    this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep();
     this.serial.quorums.sweep();
     this.serial.spreader.sweep(nowMs);

@@ -112,7 +112,7 @@ class Reading {
   sync(): void {
     this.storage.store.commit();
     this.storage.run();
-    this.reads.onDurable(this.storage.durableLsn);
+    this.reads.onDurable();
   }
 
   get answers(): number {

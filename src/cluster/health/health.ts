@@ -31,6 +31,8 @@ export interface HealthOptions {
   readonly turn: Turn;
   readonly reachable: (member: number) => boolean;
   readonly requestTimeoutMs: () => number;
+  /** Called in a sweep for each member that has gone silent. */
+  readonly onSilent: (member: number) => void;
 }
 
 /** Each report goes to all members, so large clusters report less often: 100 nodes once a second. */
@@ -169,6 +171,12 @@ export class Health {
     return reachable(member) && !this.hasStoppedAnswering(member);
   }
 
+  /** Whether requests should do without a member if they can, although it may still count as reachable. Hot path. */
+  isSilent(member: number): boolean {
+    const { self, sets } = this.#options;
+    return member !== self && capabilitiesOf(sets.format).quickSilence && !this.isAnswering(member);
+  }
+
   hasStoppedAnswering(member: number): boolean {
     const { links, turn } = this.#options;
     const { unresponsiveAfterMs, roundTrips } = THRESHOLDS;
@@ -257,6 +265,17 @@ export class Health {
       for (const [other, ms] of stalledMs)
         if (clock.nowMs - ms > THRESHOLDS.distrustForMs && stalledMs.delete(other)) this.version++;
     });
+    this.#announceSilentMembers();
+  }
+
+  #announceSilentMembers(): void {
+    for (const link of this.#options.links) {
+      if (link === undefined) continue;
+      const peer = this.peers.of(link.number);
+      const { isLeft } = peer;
+      peer.isLeft = this.isSilent(link.number);
+      if (peer.isLeft && !isLeft) this.#options.onSilent(link.number);
+    }
   }
 
   /** Judges all members anew. Call when a link has changed, before anything is sent another way because of that. */

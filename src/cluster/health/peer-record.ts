@@ -34,8 +34,10 @@ export class PeerRecord {
   isNeeded = true;
   /** The handshake of the connection on which it has said that it stops. */
   goodbye: object | undefined;
-  /** Whether it has left a ping unanswered for too long. */
+  /** Whether it has left a ping unanswered for so long that it counts as unreachable. */
   isSilent = false;
+  /** Whether requests have been told that it has gone silent, and it has not answered since. */
+  isLeft = false;
   /** For how long it has owed an answer and sent nothing, since it was heard at `owingHeardMs`. */
   owingMs = 0;
   owingHeardMs = 0;

@@ -23,6 +23,7 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { READ_TIMEOUT } from '../../requests/read-errors.js';
 import { type Replies, type ReplyError, refusal } from '../../requests/replies.js';
 import type { ReplyContext } from '../../requests/request.js';
+import type { RequestsInFlight } from '../../requests/requests-in-flight.js';
 import { type Ask, type AskState, Cover, type CoverOptions, isListed } from './cover.js';
 import { noRoomError, TOO_MANY_RANGES, tooFewReplicasError } from './errors.js';
 import { Listing, ListingStatus } from './listing.js';
@@ -106,7 +107,7 @@ const mayListLater = ({ state }: Ask): boolean => state === 'building' || state 
  *
  * Invariant: the listings and reads of one step all belong to one epoch.
  */
-export class Ranges {
+export class Ranges implements RequestsInFlight {
   readonly replica: RangeReplica;
   readonly news: ScopeNews;
   readonly cover: Cover;
@@ -375,7 +376,14 @@ export class Ranges {
     }
   }
 
-  /** Called when a member disconnects or is suspected down. */
+  onSilent(member: number): void {
+    for (const step of [...this.#steps.values()]) {
+      const ask = step.asks.find((one) => one.member === member);
+      if (ask?.state === 'waiting') ask.state = 'late';
+      if (ask?.state === 'late') this.#advance(step);
+    }
+  }
+
   onLost(member: number): void {
     for (const step of [...this.#steps.values()]) {
       const ask = step.asks.find((one) => one.member === member);
@@ -437,7 +445,8 @@ export class Ranges {
     const { nowMs } = turn;
     const dueMs = dueAtMs - beganAtMs;
     const isSilent = nowMs - (links[member]?.heardMs ?? nowMs) >= 2 * dueMs;
-    if (isSilent || nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
+    if (isSilent || health.isSilent(member)) return false;
+    if (nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
     return nowMs - atMs < dueMs || health.reportOf(member)?.isBusy === true;
   }
 }
