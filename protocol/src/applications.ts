@@ -86,6 +86,8 @@ export interface ApplicationsReport extends WireApplications {
         readonly name: string;
         readonly sentinel?: string | undefined;
         readonly cluster?: string | undefined;
+        /** What leads to the Redis port of any ready node. */
+        readonly loadBalancer?: string | undefined;
         readonly isEncrypted: boolean;
       }
     | undefined;

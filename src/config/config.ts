@@ -73,6 +73,8 @@ export interface MemDbConfig {
     readonly listen: Address | undefined;
     /** Undefined unless it is configured; `advertisedRedisPorts` has the default. */
     readonly advertise: Address | undefined;
+    /** A load balancer before the Redis endpoint of all nodes. */
+    readonly loadBalancer: Address | undefined;
     /** The Sentinel port; undefined if it is off. */
     readonly sentinelListen: Address | undefined;
     readonly sentinelAuth: boolean;

@@ -114,7 +114,11 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
         'set node.advertise to the address that other nodes and clients reach',
     });
   }
-  const advertised = { 'redis.advertise': redis.advertise, 'redis.cluster_advertise': redis.clusterAdvertise };
+  const advertised = {
+    'redis.advertise': redis.advertise,
+    'redis.load_balancer': redis.loadBalancer,
+    'redis.cluster_advertise': redis.clusterAdvertise,
+  };
   for (const [key, address] of Object.entries(advertised)) {
     if (address === undefined || !isWildcard(address.host)) continue;
     const message = `${key} = "${formatAddress(address)}" cannot be dialed: set the address that clients reach`;
@@ -123,6 +127,10 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
   if (redis.clusterAdvertise !== undefined && redis.clusterListen === undefined) {
     const message = 'redis.cluster_advertise is set, but redis.cluster_listen is "off": set the port that it leads to';
     broken.push({ key: 'redis.cluster_advertise', message });
+  }
+  if (redis.loadBalancer !== undefined && redis.listen === undefined) {
+    const message = 'redis.load_balancer is set, but redis.listen is "off": set the port that it leads to';
+    broken.push({ key: 'redis.load_balancer', message });
   }
   if (redis.sentinelListen !== undefined && redis.listen === undefined) {
     const message = 'redis.sentinel_listen is set, but redis.listen is "off": Sentinel needs a Redis port to name';

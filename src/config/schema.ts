@@ -260,6 +260,12 @@ const redisSettings = {
     null,
     'the address that Sentinel names for this node; by default `listen`, with the host of `node.advertise` for every interface. Its host also stands in the map for clients of Redis Cluster',
   ),
+  loadBalancer: redis<Address | null>(
+    'load_balancer',
+    kind.addressOr('none'),
+    null,
+    'a load balancer before the `listen` of all nodes, such as a service of Kubernetes; the URLs that MemDB prints then name it',
+  ),
   sentinelListen: redis<Address | null>(
     'sentinel_listen',
     kind.addressOr('off'),
@@ -373,6 +379,7 @@ export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbC
       ...redis,
       listen: redis.listen ?? undefined,
       advertise: redis.advertise ?? undefined,
+      loadBalancer: redis.loadBalancer ?? undefined,
       sentinelListen: redis.sentinelListen ?? undefined,
       clusterListen: redis.clusterListen ?? undefined,
       clusterAdvertise: redis.clusterAdvertise ?? undefined,

@@ -32,7 +32,7 @@ import {
 } from './application-registry.js';
 import { findFreeRange, requireFreeName } from './free-place.js';
 import { readConnections } from './open-connections.js';
-import { redisUrl } from './redis-url.js';
+import { redisEndpointOf, redisUrl } from './redis-url.js';
 import { keepsDatabases, resized } from './resize.js';
 import { keyToTakeOver, requireTakeOver, takeOverWarnings } from './take-over.js';
 
@@ -248,7 +248,7 @@ export class Applications {
     const seeds = [...new Set([...firstOfHosts, ...members])]
       .slice(0, SEEDS_MAX)
       .flatMap(({ address }) => parseAddress(address) ?? []);
-    const redis = [...view.byNode.values()].find((report) => report.redis !== undefined)?.redis;
+    const redis = redisEndpointOf([...view.byNode.values()]);
     return {
       ...describe(name, view),
       keyId: key.id,

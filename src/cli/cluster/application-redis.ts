@@ -3,6 +3,7 @@ import { type Address, formatAddress, parseAddress } from '../../config/address.
 import type { SharedKey } from '../../config/key-ring.js';
 import { requireDatabase } from '../../migrate/key-address.js';
 import { DatabaseRange } from '../../model/database-range.js';
+import { loadBalancerOf } from '../../provisioning/redis-url.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliContext } from '../context/cli-context.js';
 import { applicationsAt } from './application-access.js';
@@ -48,7 +49,8 @@ export async function redisOfApplication(
     const message = `no node that answers has such a port. Set ${SETTINGS[port]} on every node, and restart them; if they have it, upgrade them`;
     throw new CliError('no-redis', ExitCode.failed, message);
   }
-  const texts = options.address === undefined ? new Set(serving.map(addressOf)) : [options.address];
+  const only = options.address ?? (port === 'data' ? loadBalancerOf(serving) : undefined);
+  const texts = only === undefined ? new Set(serving.map(addressOf)) : [only];
   const addresses = [...texts].flatMap((text = '') => parseAddress(text) ?? []);
   if (addresses.length === 0)
     throw new CliError('usage', ExitCode.usage, '--address must be "host:port", as in 10.0.0.1:6379');

@@ -10,6 +10,7 @@ import {
   type WithUrls,
   warningsOf,
 } from '../../provisioning/applications.js';
+import { singleNodeAdvice } from '../../provisioning/redis-url.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord, textTable } from '../../terminal/text-table.js';
 import { applicationsAt } from '../cluster/application-access.js';
@@ -54,7 +55,7 @@ export function registerApp(program: Command, context: CliContext): void {
       progress(`waiting for the removal of the earlier ${name}`);
       return false;
     }, REMOVAL_WAIT_MS);
-    printUrls(await applications.create(name, options), context);
+    await printUrls(await applications.create(name, options), applications, context);
   })
     .addOption(memory().makeOptionMandatory())
     .addOption(eviction())
@@ -72,7 +73,7 @@ export function registerApp(program: Command, context: CliContext): void {
       context.report.note(
         tableOf([shown]) + oldConnectionsText(shown, 'these connections still use the earlier secret'),
       );
-    printUrls(shown, context);
+    await printUrls(shown, applications, context);
   });
   add(
     'set <name>',
@@ -95,7 +96,7 @@ export function registerApp(program: Command, context: CliContext): void {
       const closed = oldConnectionsText(finished, 'these connections still used it');
       return print(finished, `the earlier secret of ${name} has ended\n${closed}`, context);
     }
-    printUrls(await applications.rotate(name), context);
+    await printUrls(await applications.rotate(name), applications, context);
     if (!context.report.json)
       context.report.note(`memdb: once all programs use these, run: memdb app rotate ${name} --finish`);
   }).option('--finish', 'end the earlier secret, and name the connections that still use it');
@@ -140,7 +141,7 @@ function oldConnectionsText({ oldConnections = [] }: Described, heading: string)
     : `${heading}:\n${textTable([['address', 'node', 'protocol', 'idle', 'name'], ...rows])}`;
 }
 
-function printUrls(shown: WithUrls, context: CliContext): void {
+async function printUrls(shown: WithUrls, { registry }: Applications, context: CliContext): Promise<void> {
   const { clientUrl, redisUrl } = shown;
   if (redisUrl === null) shown.warnings.push('there is no URL for Redis clients, since redis.listen is "off"');
   print(
@@ -148,6 +149,11 @@ function printUrls(shown: WithUrls, context: CliContext): void {
     `MEMDB_URL=${shellWord(clientUrl)}\n${redisUrl === null ? '' : `REDIS_URL=${shellWord(redisUrl)}\n`}`,
     context,
   );
+  if (context.report.json) return;
+  // The URLs are out, so a failure here must not fail the command.
+  const view = await registry.read().catch(() => undefined);
+  const advice = view && singleNodeAdvice(shown.name, view);
+  if (advice !== undefined) context.report.note(`memdb: ${advice}`);
 }
 
 function print(described: Described, text: string, context: CliContext): void {

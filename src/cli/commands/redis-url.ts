@@ -243,9 +243,9 @@ function requireInstalledNode(options: RedisUrlOptions, io: CliIo): InstalledNod
 function redisOfInstalledNode(options: RedisUrlOptions, { io }: CliContext): RedisAccess {
   const installed = requireInstalledNode(options, io);
   const { redis, tls } = installed.config;
-  // `--address` has become `redis.listen`, and overrides `redis.advertise`.
-  const advertise = options.address === undefined ? redis.advertise : undefined;
-  const address = advertisedRedisPorts({ ...installed.config, redis: { ...redis, advertise } }).data;
+  // `--address` has become `redis.listen`, and overrides both.
+  const { advertise, loadBalancer }: Partial<typeof redis> = options.address === undefined ? redis : {};
+  const address = loadBalancer ?? advertisedRedisPorts({ ...installed.config, redis: { ...redis, advertise } }).data;
   if (address === undefined) {
     const message =
       'clients of Redis cannot connect: redis.listen of the installed node is "off". Set it, as in "127.0.0.1:6379", and restart the node; or pass --address if the node has that setting from elsewhere';
