@@ -7,6 +7,7 @@ import { openParentChannel, type ParentChannel } from '../platform/process/paren
 import { SystemRandom } from '../platform/process/system-random.js';
 import { SystemTimers } from '../platform/process/system-time.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
+import { feedWatchdog } from '../platform/service-manager.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import { Applications } from '../provisioning/applications.js';
 import { roomRefusalOfRequest } from '../provisioning/reconfiguration-room.js';
@@ -36,6 +37,7 @@ export async function runManager({ load, withParent, context }: RunManagerOption
   const parent = withParent ? openParentChannel() : undefined;
   try {
     const { config, warnings } = load();
+    feedWatchdog();
     const telemetry = new JsonTelemetry({ level: config.log.level, format: config.log.format });
     for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
     const files: TlsFiles | undefined = config.manager.tls && {

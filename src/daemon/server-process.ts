@@ -22,7 +22,7 @@ import { sourceMappedStackTrace } from '../platform/process/source-stack.js';
 import { SystemKeyAgreement, SystemRandom } from '../platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 import { createSystemLuaPort } from '../platform/script-thread.js';
-import { notifyReady } from '../platform/service-manager.js';
+import { feedWatchdog, notifyReady } from '../platform/service-manager.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import type { FilesState } from '../ports/host-process.js';
 import type { LogLevel } from '../ports/telemetry.js';
@@ -158,6 +158,7 @@ export class ServerProcess {
           name: loaded.config.cluster.name,
           sentinel: advertised.data && advertised.sentinel && formatAddress(advertised.sentinel),
           cluster: advertised.cluster && formatAddress(advertised.cluster),
+          loadBalancer: redis.loadBalancer && formatAddress(redis.loadBalancer),
           isEncrypted: loaded.config.tls.certFile !== undefined,
         },
         shareScript: supervised?.shareScript,
@@ -225,6 +226,7 @@ export class ServerProcess {
       this.#tls && new CertificateWatch(this.#tls.credentials, this.#tls.files, io, this.#telemetry);
     for (const fault of await faultsOfNodeCertificate(this.#config, this.#tls, io)) this.#warn('config-warning', fault);
     await this.#listenHttp();
+    feedWatchdog();
     if (this.#disk !== undefined) {
       this.#telemetry.log('info', 'log-reading', { message: 'reading the log; the node answers nothing meanwhile' });
       // Reading blocks the event loop, for longer the more data there is.

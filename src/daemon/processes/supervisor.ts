@@ -7,11 +7,12 @@ import {
   processDirectory,
   removeProcessDirectory,
 } from '../../platform/disk/process-directories.js';
+import type { HealthCallbacks } from '../../platform/network/http-health.js';
 import { TcpListener } from '../../platform/network/tcp-listener.js';
 import { onSignals } from '../../platform/process/own-process.js';
 import type { TransferredSocket } from '../../platform/process/remote-calls.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
-import { notifyReady } from '../../platform/service-manager.js';
+import { feedWatchdog, notifyReady } from '../../platform/service-manager.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import { readIdentity } from '../../storage/recovery/identity-file.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
@@ -112,7 +113,13 @@ export class Supervisor {
 
   async #start(): Promise<void> {
     const { node, storage, redis } = this.#config;
-    await this.#listenHttp();
+    const health = serverHealth({
+      processes: () => this.#memberProcesses(),
+      reason: () => (this.#phase === 'running' ? undefined : `the server is ${this.#phase}`),
+      isFresh: this.#processesWithData.length === 0,
+    });
+    await this.#listenHttp(health);
+    feedWatchdog(health.live);
     const configured = Array.from({ length: node.processes }, (_, index) => index + 1);
     // Without a log, a process restarts as a new node. The others could not refill it, nor admit it without the first
     // process, so all restart together.
@@ -281,14 +288,9 @@ export class Supervisor {
     for (const each of this.#processes.values()) each.signal(name);
   }
 
-  async #listenHttp(): Promise<void> {
+  async #listenHttp(health: HealthCallbacks): Promise<void> {
     const { http } = this.#config.node;
     if (http === undefined) return;
-    const health = serverHealth({
-      processes: () => this.#memberProcesses(),
-      reason: () => (this.#phase === 'running' ? undefined : `the server is ${this.#phase}`),
-      isFresh: this.#processesWithData.length === 0,
-    });
     const tls = loadNodeTls(this.#config, this.#io);
     if (tls?.acceptsPlain === false)
       this.#certificateWatch = new CertificateWatch(tls.credentials, tls.files, this.#io, this.#telemetry);
