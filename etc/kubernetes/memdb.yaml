@@ -313,6 +313,7 @@ spec:
             - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MEMDB_NODE_PROCESSES, value: "1" }
             - { name: MEMDB_REDIS_LISTEN, value: "[::]:6379" }
+            - { name: MEMDB_REDIS_LOAD_BALANCER, value: "memdb-redis.$(NAMESPACE).svc.cluster.local:6379" }
             - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
             - { name: MEMDB_REDIS_CLUSTER_LISTEN, value: "[::]:7000" }
             - { name: MEMDB_REDIS_CLUSTER_ADVERTISE, value: "memdb-redis.$(NAMESPACE).svc.cluster.local:7000" }

@@ -13,6 +13,10 @@ imagePullSecrets: []
 fullnameOverride: ""
 clusterDomain: cluster.local
 
+# For a small cluster, such as kind or k3s: the pods may share a machine, and each node reserves only 100m of CPU and 224Mi.
+# It overrides antiAffinity and resources.requests.
+trial: false
+
 # The number of pods. Lower it only with `helm upgrade`, which lets the last pods hand over their data first.
 replicas: 3
 # Nodes in each pod. A node uses one core.
@@ -78,6 +82,10 @@ zones:
 # A new pod is ready after this time at the earliest, so that the others have its new address before the next pod
 # restarts. It should be as long as the cluster's DNS caches an answer.
 readinessDelaySeconds: 30
+
+# If no pod serves, an upgrade replaces all pods at once, through the job NAME-repair-REVISION and a role that may delete them.
+repair:
+  enabled: true
 
 # The CronJob NAME-backup, which exists once there is a target. docs/reference/backups.md of MemDB explains backups.
 backup:

@@ -117,6 +117,7 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   t.like(config, {
     node: { advertise: { host: 'cache-memdb-0.cache-memdb.shop.svc.cluster.local' }, host: MACHINE, processes: 2 },
     redis: {
+      loadBalancer: { host: 'cache-memdb-redis.shop.svc.cluster.local', port: 6379 },
       clusterListen: { port: 7000 },
       clusterAdvertise: { host: 'cache-memdb-redis.shop.svc.cluster.local', port: 7000 },
     },
@@ -127,6 +128,16 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   const keys = rings.flatMap((ring) => (['node', 'client', 'admin'] as const).flatMap((role) => ring.all(role)));
   t.is(new Set(keys.map(({ secret }) => String(secret))).size, 6);
   t.deepEqual(ofKind(render(t, { ...LEAST, tls: { enabled: true, existingSecret: 'mine' } }), 'Secret'), []);
+});
+
+test('a trial fits one small machine, and keeps the memory limit', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const objects = render(t, { trial: true });
+  const { affinity, containers, initContainers } = ofKind(objects, 'StatefulSet')[0].spec.template.spec;
+  t.deepEqual(Object.keys(affinity.podAntiAffinity), ['preferredDuringSchedulingIgnoredDuringExecution']);
+  for (const { resources } of [...containers, ...initContainers])
+    t.deepEqual(resources, { requests: { cpu: '100m', memory: '224Mi' }, limits: { memory: '2Gi' } });
+  t.is(nodeConfig(objects).config.node.host, MACHINE);
 });
 
 test('the seeds name pods beyond the founders, and are the same for any number of pods', (t) => {
@@ -155,6 +166,7 @@ test('a target creates the CronJob of backups, whose pods may reach the nodes', 
   const [daily] = ofKind(render(t, { backup: { target: 's3://b', keep: '14d' } }), 'CronJob');
   t.true(daily.spec.jobTemplate.spec.template.spec.containers[0].args.includes('--keep=14d'));
   t.is(daily.spec.jobTemplate.spec.activeDeadlineSeconds, 10_800);
+  t.like(daily.spec.jobTemplate.spec.podFailurePolicy.rules, [{ action: 'Ignore', onExitCodes: { values: [4] } }]);
 });
 
 test('the pod for restores has what a backup has, and alone has the identity', (t) => {
@@ -199,7 +211,7 @@ test('the network policy admits all pods of the chart to the nodes, and an empty
   const apps = objects.flatMap(({ spec }) => spec?.template?.metadata.labels.app ?? []);
   t.deepEqual(
     nodes[0].from[0].podSelector.matchExpressions[0].values.sort(),
-    [...apps, 'cache-memdb-shrink', 'cache-memdb-backup'].sort(),
+    [...apps, 'cache-memdb-shrink', 'cache-memdb-backup', 'cache-memdb-repair'].sort(),
   );
 });
 

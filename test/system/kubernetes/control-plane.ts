@@ -51,19 +51,23 @@ export async function eventually<Found>(
  */
 export class ControlPlane {
   readonly #directory: string;
-  readonly #port: number;
+  readonly port: number;
   readonly #token: string = randomUUID();
   #log = '';
 
   private constructor(directory: string, port: number) {
     this.#directory = directory;
-    this.#port = port;
+    this.port = port;
   }
 
   static async start(t: Teardown): Promise<ControlPlane> {
     const plane = new ControlPlane(temporaryDirectory(t), await freePorts(t, 3));
     await plane.#start(t);
     return plane;
+  }
+
+  get certificate(): Buffer {
+    return readFileSync(this.#file('apiserver.crt'));
   }
 
   /** Makes a namespace that enforces the Pod Security Standard "restricted", and warns of workloads that violate it. */
@@ -100,8 +104,7 @@ export class ControlPlane {
       'Content-Length': Buffer.byteLength(payload),
     };
     return new Promise((resolve, reject) => {
-      const ca = readFileSync(this.#file('apiserver.crt'));
-      request({ host: '127.0.0.1', port: this.#port, method, path, headers, ca }, (response) => {
+      request({ host: '127.0.0.1', port: this.port, method, path, headers, ca: this.certificate }, (response) => {
         const { statusCode = 0 } = response;
         text(response).then((answer) => {
           if (statusCode === 404) resolve(undefined);
@@ -115,8 +118,8 @@ export class ControlPlane {
   }
 
   async #start(t: Teardown): Promise<void> {
-    const [etcd, etcdPeer] = [1, 2].map((offset) => `http://127.0.0.1:${this.#port + offset}`);
-    const server = `https://127.0.0.1:${this.#port}`;
+    const [etcd, etcdPeer] = [1, 2].map((offset) => `http://127.0.0.1:${this.port + offset}`);
+    const server = `https://127.0.0.1:${this.port}`;
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
     writeFileSync(this.#file('signing.pem'), privateKey.export({ type: 'sec1', format: 'pem' }));
     writeFileSync(this.#file('tokens.csv'), `${this.#token},test,test,system:masters\n`);
@@ -142,7 +145,7 @@ export class ControlPlane {
       'bind-address': '127.0.0.1',
       'advertise-address': '127.0.0.1',
       'endpoint-reconciler-type': 'none',
-      'secure-port': this.#port,
+      'secure-port': this.port,
       'cert-dir': this.#directory,
       'token-auth-file': this.#file('tokens.csv'),
       'authorization-mode': 'RBAC',
@@ -150,8 +153,6 @@ export class ControlPlane {
       'service-account-key-file': this.#file('signing.pem'),
       'service-account-signing-key-file': this.#file('signing.pem'),
       'service-cluster-ip-range': '192.0.2.0/24',
-      // The default from Kubernetes 1.35 on.
-      'feature-gates': 'PodTopologyLabelsAdmission=true',
     });
     await eventually(
       () => `the API server\n${this.#log}`,
@@ -161,7 +162,7 @@ export class ControlPlane {
       kubeconfig: this.#file('kubeconfig'),
       'secure-port': 0,
       'leader-elect': false,
-      controllers: 'statefulset,deployment,replicaset,job,serviceaccount,garbagecollector',
+      controllers: 'statefulset,serviceaccount',
     });
   }
 

@@ -49,6 +49,27 @@ app.kubernetes.io/component: {{ index . 1 }}
 {{- if and .Values.redis.enabled (.Values.redisCluster | default dict).enabled }}true{{ end -}}
 {{- end }}
 
+{{/* Not empty if the chart is applied to a cluster in which most pods are not ready. */}}
+{{- define "memdb.needsRepair" -}}
+{{- if dig "enabled" true (.Values.repair | default dict) -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "memdb.name" .) -}}
+{{- if le (mul 2 (dig "status" "readyReplicas" 0 .)) (dig "spec" "replicas" 0 . | int64) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/* Not empty if no two pods may share a machine. */}}
+{{- define "memdb.needsOwnMachine" -}}
+{{- if and (eq .Values.antiAffinity "required") (not .Values.trial) }}true{{ end -}}
+{{- end }}
+
+{{/* The resources of a node's containers. A trial reserves little, and keeps the limits. */}}
+{{- define "memdb.resources" -}}
+{{- $resources := .Values.resources | default dict | deepCopy -}}
+{{- if .Values.trial }}{{ $_ := set $resources "requests" (dict "cpu" "100m" "memory" "224Mi") }}{{ end -}}
+{{- toYaml $resources -}}
+{{- end }}
+
 {{/* The metadata of a pod. Takes (list $ COMPONENT). */}}
 {{- define "memdb.podMetadata" -}}
 {{- $values := (first .).Values -}}

@@ -17,6 +17,10 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      # Exit code 4 says that the cluster cannot be reached, as after a power cut. Such a run is repeated until the deadline.
+      podFailurePolicy:
+        rules:
+          - { action: Ignore, onExitCodes: { operator: In, values: [4] } }
       activeDeadlineSeconds: {{ $backup.deadlineSeconds | default 10800 | int64 }}
       template:
         metadata:

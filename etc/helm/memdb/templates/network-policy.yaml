@@ -13,12 +13,12 @@ spec:
     matchLabels: { app: {{ $name }} }
   policyTypes: [Ingress]
   ingress:
-    # Each process of a pod has a port of its own. At 10100, a new pod asks whether the one before it has joined.
+    # Each process of a pod has a port of its own. At 10100, a new pod asks whether the one before it has joined, and a repair whether any pod serves.
     - ports: [{ port: 10000, endPort: 10100 }]
       from:
         - podSelector:
             matchExpressions:
-              - { key: app, operator: In, values: [{{ $name }}, {{ $name }}-manager, {{ $name }}-shrink, {{ $name }}-backup] }
+              - { key: app, operator: In, values: [{{ $name }}, {{ $name }}-manager, {{ $name }}-shrink, {{ $name }}-backup, {{ $name }}-repair] }
     {{- with $policy.clients }}
     - ports:
         - { port: 10000, endPort: 10099 }

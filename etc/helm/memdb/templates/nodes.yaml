@@ -21,7 +21,7 @@ spec:
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
-          {{- if eq .Values.antiAffinity "required" }}
+          {{- if include "memdb.needsOwnMachine" . }}
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
@@ -47,7 +47,7 @@ spec:
           {{- include "memdb.container" . | nindent 10 }}
           args: [server, --clear-if-left]
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "memdb.resources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
         # New pods join one at a time. Below cluster format 4, partitions that get two new replicas at once refuse
@@ -75,7 +75,7 @@ spec:
             - { name: NODE_EXTRA_CA_CERTS, value: /etc/memdb-tls/ca.crt }
             {{- end }}
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "memdb.resources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb, readOnly: true }
             {{- if .Values.tls.enabled }}
@@ -105,10 +105,13 @@ spec:
             - { name: MEMDB_NODE_HTTP, value: "[::]:10100" }
             - { name: MEMDB_NODE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zones.label }}']" } } }
             {{- /* A node keeps the host that it joined with, but pods move. A pod that shares no machine is its own host. */}}
-            - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: {{ eq .Values.antiAffinity "required" | ternary "metadata.name" "spec.nodeName" }} } } }
+            - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: {{ include "memdb.needsOwnMachine" . | empty | ternary "spec.nodeName" "metadata.name" }} } } }
             - { name: MEMDB_NODE_PROCESSES, value: "{{ .Values.processes }}" }
             {{- if .Values.redis.enabled }}
             - { name: MEMDB_REDIS_LISTEN, value: "[::]:6379" }
+            {{- if not (hasKey (.Values.config.redis | default dict) "load_balancer") }}
+            - { name: MEMDB_REDIS_LOAD_BALANCER, value: "{{ $name }}-redis.$(NAMESPACE).svc.{{ .Values.clusterDomain }}:6379" }
+            {{- end }}
             {{- end }}
             {{- if include "memdb.hasSentinel" . }}
             - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "[::]:26379" }
@@ -145,7 +148,7 @@ spec:
             timeoutSeconds: 5
           {{- include "memdb.lifecycle" . | nindent 10 }}
           resources:
-            {{- toYaml .Values.resources | nindent 12 }}
+            {{- include "memdb.resources" . | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
             {{- include "memdb.mounts" . | nindent 12 }}
