@@ -38,12 +38,11 @@ export class TestNetwork {
   readonly #subnet: string;
   readonly #prefix: string = `mf${process.pid}`;
 
-  /** With `isIpv6` there are no IPv4 addresses, and no faults can be injected. */
-  constructor(t: Teardown, nodes: number, isIpv6 = false) {
+  constructor(t: Teardown, nodes: number) {
     removeLeftNamespaces();
     const { pid } = process;
     const [high, low] = [128 + (Math.floor(pid / 250) % 120), pid % 250];
-    this.#subnet = isIpv6 ? `fd6d:${high}:${low}::` : `10.${high}.${low}.`;
+    this.#subnet = `10.${high}.${low}.`;
     const bridge = this.#space('b');
     t.teardown(() => this.#remove(nodes));
     run('ip', 'netns', 'add', bridge);
@@ -116,8 +115,7 @@ export class TestNetwork {
     const target = space === undefined ? ['netns', `${process.pid}`] : ['netns', space];
     run('ip', '-n', bridge, 'link', 'add', outer, 'type', 'veth', 'peer', 'name', inner, ...target);
     run('ip', '-n', bridge, 'link', 'set', outer, 'master', 'bridge', 'up');
-    const added = address.includes(':') ? [`${address}/64`, 'nodad'] : [`${address}/24`];
-    run('ip', ...at, 'address', 'add', ...added, 'dev', inner);
+    run('ip', ...at, 'address', 'add', `${address}/24`, 'dev', inner);
     run('ip', ...at, 'link', 'set', inner, 'up');
   }
 
