@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundledPackages } from './bundled-packages.js';
-import { COMPILED_PARTS } from './compiled-parts.js';
+import { COMPILED_PARTS, type CompiledPart } from './compiled-parts.js';
+import { compiledVersions } from './compiled-versions.js';
 import { root } from './staging.js';
 
 interface Component {
@@ -9,6 +10,7 @@ interface Component {
   readonly name: string;
   readonly version?: string;
   readonly purl?: string;
+  readonly cpe?: string;
   readonly licenses: readonly { readonly expression: string }[];
   readonly components?: readonly Component[];
 }
@@ -43,9 +45,8 @@ function componentOf(folder: string): Component {
     readFileSync(join(folder, 'package.json'), 'utf8'),
   );
   const { name, version, license } = manifest;
-  const parts = COMPILED_PARTS[name]?.map(
-    (part): Component => ({ type: 'library', name: part.name, licenses: [{ expression: part.license }] }),
-  );
+  const versions = compiledVersions(name, folder);
+  const parts = COMPILED_PARTS[name]?.map((part) => componentOfPart(part, versions.get(part.name)));
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   return {
     type: 'library',
@@ -54,5 +55,20 @@ function componentOf(folder: string): Component {
     purl,
     licenses: [{ expression: license }],
     ...(parts && { components: parts }),
+  };
+}
+
+/** A version that cannot be known is left out, since a guess would hide advisories. */
+function componentOfPart(
+  { name, license, purl = `pkg:cargo/${name}`, cpe }: CompiledPart,
+  version: string | undefined,
+): Component {
+  return {
+    type: 'library',
+    name,
+    ...(version !== undefined && { version }),
+    purl: version === undefined ? purl : `${purl}@${version}`,
+    ...(cpe !== undefined && { cpe: `cpe:2.3:a:${cpe}:${version ?? '*'}:*:*:*:*:*:*:*` }),
+    licenses: [{ expression: license }],
   };
 }

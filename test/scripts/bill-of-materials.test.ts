@@ -15,6 +15,16 @@ test('the bill of materials names each bundled package once, in the version that
   t.like(metadata.component, { type: 'application', name: '@memdb/server' });
 });
 
+test('compiled parts have what a scanner needs, and every version that their binary reveals', (t) => {
+  const parts = billOfMaterials().components.flatMap(({ components = [] }) => components);
+  const unknown = parts.filter(({ version }) => version === undefined).map(({ name }) => name);
+  t.deepEqual(unknown.sort(), ['Emscripten', 'memchr', 'musl', 'rustc-hash']);
+  for (const { purl, version } of parts)
+    t.regex(`${purl}`, new RegExp(`^pkg:[\\w/-]+${version ? `@${version}` : ''}$`));
+  t.true(parts.some(({ purl }) => /^pkg:cargo\/lz4_flex@\d+\.\d+\.\d+$/.test(`${purl}`)));
+  t.true(parts.some(({ cpe }) => cpe === 'cpe:2.3:a:lua:lua:5.1:*:*:*:*:*:*:*'));
+});
+
 test('a checkout installs what its build needs, also with NODE_ENV=production', (t) => {
   const env = { PATH: process.env.PATH, HOME: process.env.HOME, NODE_ENV: 'production' };
   t.regex(execFileSync('npm', ['ls', '--depth=0', 'typescript'], { env, encoding: 'utf8' }), /typescript@/);
