@@ -43,6 +43,7 @@ export const ErrorCode = {
   'client-closed': 60,
   aborted: 61,
   'queue-full': 62,
+  'out-of-bounds': 63,
 } as const;
 export type ErrorCodeName = keyof typeof ErrorCode;
 
@@ -91,6 +92,7 @@ const DEFAULTS_BY_CODE: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
   'client-closed': UNKNOWN_OUTCOME_PERMANENT,
   aborted: UNKNOWN_OUTCOME_PERMANENT,
   'queue-full': NOT_APPLIED_RETRYABLE,
+  'out-of-bounds': NOT_APPLIED_PERMANENT,
 };
 
 /** The outcome and retryability of an error that does not state its own. */

@@ -27,3 +27,5 @@ export const FORMAT_SNAPSHOT_READS = 6;
 export const FORMAT_APPLICATIONS = 6;
 /** The format version in which keys can be read in order. */
 export const FORMAT_RANGES = 7;
+/** The format version in which a transaction of a client can change collections and numbers. */
+export const FORMAT_COMMITS = 8;

@@ -1,4 +1,5 @@
 import {
+  COMMANDS_REPLY_FIXED_BYTES,
   copyBytes,
   decodeErrorBody,
   ErrorCode,
@@ -58,6 +59,8 @@ export function relayReply(
     replies.error(target, opcode, correlation, isRepeated ? withOutcome(error, 'unknown') : error);
   else {
     if (code !== undefined) replies.noteError(target, errorCodeName(code));
+    else if (opcode === Opcode.query || opcode === Opcode.execute)
+      replies.noteCommandErrors(target, bytes, view, body + COMMANDS_REPLY_FIXED_BYTES, end);
     const at = replies.begin(target, opcode, flags, correlation, end - body);
     copyBytes(target.out.bytes, target.out.view, at, bytes, view, body, end - body);
   }

@@ -41,6 +41,7 @@ export class LongReplies {
   send(target: ReplyTarget, reply: LongReply, partBytes: number): void {
     const { replies, format } = this.#options;
     const { opcode, correlation, head } = reply;
+    replies.noteCommandErrors(target, reply.rest, viewOf(reply.rest), 0, reply.rest.length);
     if (target.closed || (reply.rest.length > REPLY_PART_BYTES_MAX && target.takeLongReply?.(reply) === true))
       target.inflight--;
     else if (target.identity !== undefined && capabilitiesOf(format()).longCommands)

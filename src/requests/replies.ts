@@ -13,6 +13,7 @@ import {
   writeStamp,
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
+import { latin1Of } from '../model/page.js';
 import { EXPIRY_BYTES, expiryBytes, writeExpiry } from '../model/record.js';
 import type { Rights } from '../model/rights.js';
 import type { Turn } from '../ports/turn.js';
@@ -105,6 +106,9 @@ export function hopsOf(target: ReplyTarget | undefined): number {
 export function refusal(code: ErrorCodeName, message: string): ReplyError {
   return { code, outcome: 'not-applied', message };
 }
+
+const ERROR_MARK = '-'.charCodeAt(0);
+const ERROR_WORD = /^[A-Z]{2,16}(?=\s)/;
 
 /** Writes reply frames. Every accepted request is answered through here exactly once. */
 export class Replies {
@@ -232,6 +236,16 @@ export class Replies {
   noteError({ trace, session }: ReplyTarget, code = 'other'): void {
     if (trace !== undefined) trace.errorCode = code;
     this.onError(session, code);
+  }
+
+  /** Notes the errors among the replies to a `query` or `execute`, whose number is at `start`. Each has its first word as its code. Hot path. */
+  noteCommandErrors({ session }: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    let at = start + 4;
+    for (let left = at <= end ? view.getUint32(start, true) : 0; left > 0 && at + 4 < end; left--) {
+      if (bytes[at + 4] === ERROR_MARK)
+        this.onError(session, ERROR_WORD.exec(latin1Of(bytes, at + 5, Math.min(at + 22, end)))?.[0] ?? 'ERR');
+      at += 4 + view.getUint32(at, true);
+    }
   }
 
   /**

@@ -113,6 +113,7 @@ function writeCommandsReply(
     writeStamp(view, at, result.counter, result.node);
     view.setUint32(at + STAMP_BYTES, isApplied ? 1 : 0, true);
     result.value.copyTo(bytes, view, at + COMMANDS_REPLY_FIXED_BYTES);
+    replies.noteCommandErrors(target, bytes, view, at + COMMANDS_REPLY_FIXED_BYTES, target.out.end);
   }
 }
 

@@ -79,17 +79,24 @@ test('an update of a schema that renames fields works with either names, or is r
   const stored = { first_name: 'A', nick_name: 'a', visits: 1, plan: 'paid' };
   const check = async (change: (value: z.output<typeof schema>) => unknown, expected: object) =>
     t.deepEqual(JSON.parse(await updated(schema, stored, change)), expected);
-  await check((user) => ({ ...user, visits: 2 }), { ...stored, visits: 2 });
-  await check(({ first, nick }) => ({ first_name: `${first}B`, nick_name: nick, visits: 1 }), {
-    ...stored,
-    first_name: 'AB',
-  });
-  await check(({ first }) => ({ first_name: first, visits: 1 }), { first_name: 'A', visits: 1, plan: 'paid' });
-  await check(({ first }) => ({ first, visits: 1 }), { first_name: 'A', visits: 1, plan: 'paid' });
-  await t.throwsAsync(
-    updated(schema, stored, (user) => ({ ...user, first: 'B' })),
-    REFUSED,
-  );
+  const copies = { first: 'A', nick: 'a' };
+  await check((user) => ({ ...user, visits: 2 }), { ...stored, ...copies, visits: 2 });
+  for (const before of [stored, { ...stored, ...copies }]) {
+    const renamed = await updated(schema, before, ({ first, nick }) => ({
+      first_name: `${first}B`,
+      nick_name: nick,
+      visits: 1,
+    }));
+    t.deepEqual(JSON.parse(renamed), { ...stored, ...copies, first_name: 'AB', first: 'AB' });
+    for (const name of ['first', 'first_name']) {
+      const shortened = await updated(schema, before, ({ first }) => ({ [name]: first, visits: 1 }));
+      t.deepEqual(JSON.parse(shortened), { first_name: 'A', first: 'A', visits: 1, plan: 'paid' });
+    }
+    await t.throwsAsync(
+      updated(schema, before, (user) => ({ ...user, first: 'B' })),
+      REFUSED,
+    );
+  }
 });
 
 test('a field that the function removes does not come back from its former name', async (t) => {
@@ -107,10 +114,21 @@ test('a field that the function removes does not come back from its former name'
 test('a computed field follows an update, and a stored one that would read differently refuses it', async (t) => {
   const line = z.object({ price: z.number(), count: z.int() });
   const totalled = line.transform((one) => ({ ...one, total: one.price * one.count }));
-  t.is(await updated(totalled, { price: 2, count: 1 }, (one) => ({ ...one, count: 3 })), '{"price":2,"count":3}');
+  t.is(
+    await updated(totalled, { price: 2, count: 1 }, (one) => ({ ...one, count: 3 })),
+    '{"price":2,"count":3,"total":6}',
+  );
   t.is(
     await updated(totalled, { price: 2, count: 1, total: 2 }, (one) => ({ ...one, count: 3 })),
-    '{"price":2,"count":3,"total":2}',
+    '{"price":2,"count":3,"total":6}',
+  );
+  t.is(
+    await updated(totalled, { price: 2, count: 1, total: 'of another program' }, (one) => ({ ...one, count: 3 })),
+    '{"price":2,"count":3,"total":"of another program"}',
+  );
+  await t.throwsAsync(
+    updated(totalled, { price: 2, count: 1, total: 2 }, (one) => ({ ...one, count: 3, total: 9 })),
+    REFUSED,
   );
   const coupled = line.transform((one) => ({ ...one, price: one.price * one.count }));
   await t.throwsAsync(
@@ -253,7 +271,7 @@ test('an array that its schema sorts can be updated, and one that it filters can
   );
 });
 
-test('set stores the input and the defaults that the schema takes, and nothing that it computes', (t) => {
+test('set stores the input, and each field that the schema adds and then reads the same', (t) => {
   const warnings: string[] = [];
   const stored = <Input>(schema: StandardSchema<Input, unknown>, value: Input) =>
     new JsonCodec(schema, { warn: (message) => warnings.push(message) }).encode(value);
@@ -267,7 +285,7 @@ test('set stores the input and the defaults that the schema takes, and nothing t
       z.object({ a: z.int() }).transform(({ a }) => ({ b: a })),
       { a: 1 },
     ),
-    '{"a":1}',
+    '{"a":1,"b":1}',
   );
   t.is(stored(z.object({ at: at.pipe(cents) }), {}), '{}');
   const trimmed = z.preprocess((text?: string) => text?.trim(), z.string().default('x'));
@@ -283,4 +301,60 @@ test('an asynchronous schema has its defaults stored too', async (t) => {
   const schema = z.object({ id, n: z.int() }).refine(async ({ n }) => n > 0);
   t.deepEqual(Object.keys(JSON.parse(await new JsonCodec(schema, {}).encode({ n: 1 }))), ['n', 'id']);
   t.regex(await updated(schema, { n: 1, x: 1 }, (one) => ({ ...one, n: 2 })), /^{"n":2,"x":1,"id":"/);
+});
+
+test('a default inside a default is stored, and so are a caught and a coerced one', async (t) => {
+  const schema = z.object({
+    meta: z.object({ createdAt: z.number().default(() => 5) }).prefault({}),
+    seenAt: z.number().catch(() => 6),
+    isOn: z.coerce.boolean().default(true),
+  });
+  const expected = '{"meta":{"createdAt":5},"seenAt":6,"isOn":true}';
+  t.is(await new JsonCodec(schema, {}).encode({} as never), expected);
+  t.is(await updated(schema, {}, (value) => value), expected);
+});
+
+test("a schema's checks see only what the program or the schema itself has supplied", async (t) => {
+  const seen = new Set<unknown>();
+  const isKnown = async (region: unknown) => seen.add(region);
+  for (const field of [z.coerce.string(), z.custom<string>()]) {
+    const schema = z.object({ region: field.default('eu').refine(isKnown), price: cents.optional() });
+    t.is(await new JsonCodec(schema, {}).encode({}), '{"region":"eu"}');
+    t.is(await updated(schema, { price: 1 }, (one) => ({ ...one, price: 2 })), '{"price":2,"region":"eu"}');
+  }
+  t.deepEqual([...seen], ['eu']);
+});
+
+test('a field that the schema computes anew at each read keeps no default from being stored', async (t) => {
+  for (const readsForEachTick of [1, 2, 3, 5, 7]) {
+    let reads = 0;
+    const schema = z
+      .object({ id, n: z.int() })
+      .transform((one) => ({ ...one, age: Math.floor(reads++ / readsForEachTick) }));
+    const codec = new JsonCodec(schema, { warn: (message) => t.fail(message) });
+    let text = await codec.encode({ n: 0 });
+    const first = JSON.parse(text).id;
+    for (let n = 1; n < 8; n++) {
+      const opened = await codec.open(Buffer.from(text));
+      ({ text } = await opened.encode({ ...opened.value, n }));
+      t.like(JSON.parse(text), { id: first ?? 'stored', n });
+    }
+  }
+});
+
+test('a changed field that the schema normalizes is stored as given', async (t) => {
+  const schema = z.object({ role: z.string().toLowerCase().default('user') });
+  t.is(await updated(schema, { role: 'admin' }, () => ({ role: 'USER' })), '{"role":"USER"}');
+});
+
+test('a Date under z.date() is refused with the way out, and issues of null are none', async (t) => {
+  const schema = z.object({ log: z.array(z.object({ at: z.date().optional() })) });
+  const advice = { code: 'bad-request', message: /log\.0\.at: .* z\.coerce\.date\(\)/ };
+  t.throws(() => new JsonCodec(schema, {}).encode({ log: [{ at: new Date() }] }), advice);
+  await t.throwsAsync(
+    updated(schema, { log: [] }, () => ({ log: [{ at: new Date() }] })),
+    advice,
+  );
+  const lenient = { '~standard': { validate: (value: unknown) => ({ value, issues: null as never }) } };
+  t.is(new JsonCodec(lenient, {}).encode(1), '1');
 });

@@ -112,3 +112,27 @@ staged('a generated default is stored by set, update and a transaction', {}, asy
   for (const key of 'abc') t.deepEqual(await orders.get(key), await orders.get(key));
   t.is((await orders.get('b'))?.id, id);
 });
+
+for (const number of [0, 16])
+  staged(
+    `typed values in database ${number} are created once, read many at a time, and deleted`,
+    {},
+    async (t, { db }) => {
+      const items = db.database(number).json(Item);
+      t.deepEqual(await Promise.all([1, 2].map((left) => items.setIfAbsent('a', { left }, { ttlMs: 9000 }))), [
+        true,
+        false,
+      ]);
+      t.truthy((await db.database(number).getVersion('a')).expiresAt);
+      await t.throwsAsync(items.setIfAbsent('b', { left: -1 }), { code: 'bad-request' });
+      await db.database(number).set('text', 'no JSON');
+      const results = await items.getMany(['a', 'b', 'text', '']);
+      t.deepEqual(
+        results.map(({ value, error }) => error?.code ?? value),
+        [{ left: 1 }, undefined, 'wrong-type', 'key-empty'],
+      );
+      await items.delete('a');
+      t.is(await items.get('a'), undefined);
+      await t.throwsAsync(db.database(number).set('a', { left: 1 } as never), { message: /db\.json\(\)\.set/ });
+    },
+  );

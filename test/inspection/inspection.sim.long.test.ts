@@ -142,3 +142,20 @@ test('reports name the nodes that are dead or of an older release', async (t) =>
 test('usage counts each key once, and the held locks are listed, while nodes crash and partitions move', async (t) => {
   t.deepEqual((await simulateInspection({ seed: 1 })).broken, []);
 });
+
+test("the errors of a collection's calls count once, and so do those of a transaction", async (t) => {
+  const stage = new Stage({ nodes: 5 });
+  const { admin, client, cluster } = stage;
+  await stage.settle(client.setMany(times(10, (at) => `text:${at}`).map((key) => [key, 'v'])));
+  const calls = times(10, (at) => `text:${at}`).flatMap((key) => [
+    client.hash(key).size(),
+    client.list(key).pushLast('x'),
+  ]);
+  const sale = client.database(16).transaction((tx) => tx.add('left', -1, { min: 0 }));
+  await stage.settle(Promise.allSettled([...calls, sale, client.hash('hash').set('-field', '-value')]));
+  const reports = await stage.settle(Promise.all(cluster.names.map((_, at) => admin.admin.activity(at + 1))));
+  const counts: Record<string, number> = {};
+  for (const { errors } of reports.flatMap(({ clients }) => clients))
+    for (const [code, count] of Object.entries(errors)) counts[code] = (counts[code] ?? 0) + count;
+  t.deepEqual(counts, { WRONGTYPE: 20, BOUNDS: 1 });
+});

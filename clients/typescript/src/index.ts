@@ -43,7 +43,13 @@ export type { CompareAndSetResult } from './databases/key-calls.js';
 export type { DeleteRangeOptions } from './databases/ranges/delete-range.js';
 export type { RangeOptions } from './databases/ranges/range-options.js';
 export type { RangeFolder, RangePage, RangeRow, RangeScan } from './databases/ranges/range-scan.js';
-export type { JsonTransaction, Transaction } from './databases/transaction.js';
+export type { AddBounds, JsonTransaction, Transaction } from './databases/transaction.js';
+export type {
+  TransactionHash,
+  TransactionList,
+  TransactionSetOf,
+  TransactionSortedSet,
+} from './databases/transaction-collections.js';
 export type { ClientStatistics } from './dispatch/statistics.js';
 export { type KeyPart, keyOf, partsOf, prefixOf } from './key-parts.js';
 export type { Election, WaitOptions } from './locks/election.js';

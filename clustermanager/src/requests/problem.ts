@@ -79,6 +79,7 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'client-closed': 503,
   aborted: 503,
   'queue-full': 503,
+  'out-of-bounds': 409,
 };
 
 /** Throws the error for a body that could not be read to its end. */

@@ -11,6 +11,7 @@ import { FIELD_EXPIRY_COMMANDS } from './hashes/field-expiry.js';
 import { HASH_COMMANDS } from './hashes/hashes.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/hyperloglogs.js';
 import { ALL_KEYS_COMMANDS } from './keys/all-keys.js';
+import { commitCommands } from './keys/commit.js';
 import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { KEY_COMMANDS } from './keys/keys.js';
@@ -56,6 +57,7 @@ const ROWS: readonly Command[] = [
   ...RENAME_COMMANDS,
   ...ALL_KEYS_COMMANDS,
   RANGE,
+  ...commitCommands(findSentCommand),
   ...Object.values(COMMANDS_OF_TYPES).flat(),
   ...SCRIPT_COMMANDS,
   ...FUNCTION_COMMANDS,

@@ -120,6 +120,8 @@ export async function checkEachCommand(t: ExecutionContext, kind: Kind, database
           ['memdb.versions', 'R'],
           ['memdb.since', '0', 'R'],
           ['memdb.unchanged', 'R', '0'],
+          ['memdb.add', 'W', '1', '0', '9'],
+          ['memdb.commit', '2', 'persist', 'W', '3', 'del', 'W', 'W'],
         ],
         kind,
         database,

@@ -62,8 +62,8 @@ export interface ChangeResult {
   readonly stamp: WireStamp;
 }
 
-const INT64_MIN: bigint = -(2n ** 63n);
-const INT64_MAX: bigint = 2n ** 63n - 1n;
+export const INT64_MIN: bigint = -(2n ** 63n);
+export const INT64_MAX: bigint = 2n ** 63n - 1n;
 const CHANGE_FIELD_NAMES: readonly string[] = ['if', 'then', 'expiry'];
 
 /** Validates the arguments of `db.change` (a conditional update) and builds its operation. Throws MemDbError. */
@@ -175,7 +175,7 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
   throw badArgument(`expiry is 'keep', 'never', { ttlMs } or { at: date }, not ${JSON.stringify(expiry)}.`);
 }
 
-function checkedInt64(amount: bigint | number): bigint {
+export function checkedInt64(amount: bigint | number): bigint {
   const isWhole = typeof amount === 'bigint' || Number.isSafeInteger(amount);
   const number = isWhole ? BigInt(amount) : undefined;
   if (number !== undefined && number >= INT64_MIN && number <= INT64_MAX) return number;

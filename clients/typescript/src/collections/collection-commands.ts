@@ -13,7 +13,7 @@ import { errorIn, type ReadReply } from './replies.js';
 export type Command = readonly [name: string, ...words: Value[]];
 
 /** Sends a command that only reads. */
-export type Query = <Result>(command: Command, read: ReadReply<Result>) => Promise<Result>;
+type Query = <Result>(command: Command, read: ReadReply<Result>) => Promise<Result>;
 
 /**
  * An error reply travels as an answer, and is thrown only at the end. `SerialCall` needs `applied` of every answer: one
@@ -28,8 +28,16 @@ export type WithKey = <Result>(
   isWrite: boolean,
 ) => Promise<Result>;
 
+/** What the handle of a collection runs its commands with. */
+export interface Commands {
+  query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result>;
+  execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result>;
+  /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
+  createSeries(options: OperationOptions | undefined): Query;
+}
+
 /** Sends single Redis commands on one key to its proposer, and returns their results. */
-export class CollectionCommands {
+export class CollectionCommands implements Commands {
   readonly #calls: Calls;
   readonly #name: Uint8Array;
   readonly #calledName: Key;
@@ -52,16 +60,13 @@ export class CollectionCommands {
   }
 
   async execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
-    if (options?.ttlMs !== undefined || options?.expiresAt !== undefined) {
-      throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
-    }
+    checkNoExpiry(options);
     this.#calls.ignored.warnOf('a write', options);
     return this.#run(command, options, true, (key, words, limits) =>
       this.#calls.serial(executeOperation(key, [words]), limits, answerReader(read)),
     );
   }
 
-  /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
   createSeries(options: OperationOptions | undefined): Query {
     this.#calls.ignored.warnOf('a read', options);
     this.#calls.ignored.warnOfAll(options);
@@ -86,6 +91,12 @@ export class CollectionCommands {
   #wordsOf([name, ...words]: Command): CommandWords {
     return [bytesOf(name), this.#name, ...words.map(checkedBytes)];
   }
+}
+
+/** Throws MemDbError for the expiry of an element. */
+export function checkNoExpiry(options: CasOptions | undefined): void {
+  if (options?.ttlMs !== undefined || options?.expiresAt !== undefined)
+    throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
 }
 
 function answerReader<Result>(read: ReadReply<Result>): ReadBody<Answer<Result>> {

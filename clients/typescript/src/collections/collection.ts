@@ -3,7 +3,7 @@ import { Scan, stuckCursorError } from '../calls/scan.js';
 import { expiryOf } from '../calls/settings.js';
 import type { OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
-import type { CollectionCommands, Command } from './collection-commands.js';
+import type { Command, Commands } from './collection-commands.js';
 import { arrayOf, type ReadReply, readBoolean, readNumber, readText } from './replies.js';
 
 /** How many elements a scan asks for at a time. */
@@ -31,11 +31,11 @@ export interface ExpireOptions extends OperationOptions {
  * longer remember it. They never remember a reply that is larger than `limits.max_value`.
  */
 export abstract class Collection<Element> {
-  protected readonly commands: CollectionCommands;
+  protected readonly commands: Commands;
   protected readonly readElement: ReadReply<Element>;
   protected abstract readonly sizeCommand: string;
 
-  constructor(commands: CollectionCommands, readElement: ReadReply<Element>) {
+  constructor(commands: Commands, readElement: ReadReply<Element>) {
     this.commands = commands;
     this.readElement = readElement;
   }

@@ -61,12 +61,9 @@ function itemsOf(reply: RespValue): readonly RespValue[] {
 const KNOWN_ERRORS: readonly (readonly [start: string, code: ErrorCodeName, message: string])[] = [
   ['WRONGTYPE', 'wrong-type', 'The key holds another type; use the handle of that type, or delete the key first.'],
   ['ERR hash value is not an integer', 'no-number', 'The field is not a whole number of 64 bits; nothing was added.'],
+  ['ERR value is not an integer', 'no-number', 'The value is not a whole number of 64 bits; nothing was added.'],
   ['ERR resulting score is not a number', 'no-number', 'The score would become NaN; nothing was added.'],
-  [
-    'ERR increment or decrement would',
-    'counter-overflow',
-    'The field would leave the 64-bit range; nothing was added.',
-  ],
+  ['ERR increment or decrement would', 'counter-overflow', 'The sum would leave the 64-bit range; nothing was added.'],
   ['ERR string exceeds', 'value-too-large', 'A value or element is longer than limits.max_value; store it in parts.'],
   [
     'ERR the reply would exceed',
@@ -80,6 +77,7 @@ const KNOWN_ERRORS: readonly (readonly [start: string, code: ErrorCodeName, mess
 /** The first words of the error replies whose text says all. */
 const CODES_BY_WORD: ReadonlyMap<string, ErrorCodeName> = new Map([
   ['NOPERM', 'not-permitted'],
+  ['BOUNDS', 'out-of-bounds'],
   ['OOM', 'memory-full'],
   ['LOADING', 'unavailable'],
 ]);
@@ -105,4 +103,12 @@ export function checkedReply(reply: RespValue | undefined): RespValue {
   const error = errorIn(reply);
   if (error !== undefined) throw error;
   return reply;
+}
+
+/** Throws MemDbError if the cluster is too old for a command: an older proposer does not know it, and a newer one waits for the format. */
+export function checkedSupport(reply: RespValue | undefined, subject: string, format: number): RespValue | undefined {
+  const text = typeof reply === 'object' && reply !== null && 'error' in reply ? reply.error : '';
+  if (!/^ERR (unknown command|\S+ needs cluster format)/.test(text)) return reply;
+  const message = `${subject} need cluster format ${format}: upgrade all nodes (memdb nodes), and leave cluster.format at "auto".`;
+  throw new MemDbError('not-supported', message, { cause: new Error(text) });
 }

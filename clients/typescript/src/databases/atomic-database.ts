@@ -50,7 +50,7 @@ import type { Database } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
-import { JsonValues, type ReplaceValue } from './json-values.js';
+import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison } from './key-calls.js';
 import { runManyCommands } from './many-commands.js';
 import { failed, forManyKeys, type Outcome } from './many-keys.js';
@@ -61,6 +61,7 @@ import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { atomicRanges } from './ranges/range-sources.js';
 import { type AtomicContext, expiryWords, RootKey, type Words } from './root-key.js';
+import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
 import type { Transaction } from './transaction.js';
 import { TransactionRun } from './transaction.js';
 import { TransactionCall, type TransactionContext } from './transaction-call.js';
@@ -70,6 +71,7 @@ export class AtomicDatabase implements Database {
   readonly number: number;
   readonly #root: RootKey;
   readonly #transactions: TransactionContext;
+  readonly #updates: SharedUpdates;
   readonly #ranges: RangeSource;
 
   static {
@@ -82,6 +84,7 @@ export class AtomicDatabase implements Database {
     this.#root = new RootKey(context, number, range);
     this.#ranges = atomicRanges(number, this.#root);
     this.#transactions = { calls: context.calls, commits: new CommitQueue(), ports: context.ports };
+    this.#updates = new SharedUpdates({ ...context, keys: this, replace: this.#replace });
   }
 
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
@@ -185,7 +188,7 @@ export class AtomicDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#replace, this.#transactions, this.#ranges, schema);
+    return new JsonValues(this, this.#updates, this.#transactions.ports, this.#ranges, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -237,7 +240,7 @@ export class AtomicDatabase implements Database {
     options?: OperationOptions,
   ): Promise<Result> {
     this.#root.calls.ignored.warnOf('a transaction', options);
-    return new TransactionCall(this.#transactions, options).run<TransactionRun, Result>(
+    return new TransactionCall(this.#transactions, options).run(
       (optionsOfRead) => new TransactionRun(this.#root, this.#transactions.ports, optionsOfRead),
       work,
     );

@@ -1,10 +1,11 @@
+import { isDate } from 'node:util/types';
 import type { ErrorCodeName } from '@memdb/protocol';
 import { MemDbError } from '@memdb/protocol';
 import type { ClientPorts } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
 import { JsonMerge, jsonOf } from './json-merge.js';
-import { nameOf, type Shape, shapeOf } from './json-shape.js';
+import { nameOf, type Path, type Shape, shapeAt, shapeOf } from './json-shape.js';
 import { edited, exactJson, parseExactly } from './json-text.js';
 
 /** A schema of zod, valibot, arktype or any other library that follows https://standardschema.dev. */
@@ -31,6 +32,7 @@ export interface Encoded<Output> {
 }
 
 const ISSUES_SHOWN = 3;
+const DATE_ADVICE = '. JSON holds a Date as text, so the schema must read it from text, as z.coerce.date() does.';
 
 /** A stored value as the function of an update gets it, and how to store that function's result. */
 export interface Opened<Output, Input> {
@@ -58,7 +60,7 @@ export class JsonCodec<Output, Input> {
   encode(given: Input): string | Promise<string> {
     const text = exactJson(given, this.#schema !== undefined);
     if (this.#schema === undefined) return text;
-    const draft = run(this.#draftOf(text));
+    const draft = run(this.#draftOf(text, given));
     if (!(draft instanceof JsonDraft)) return draft.then((accepted) => run(this.#withDefaults(accepted)));
     draft.isSynchronous = true;
     return run(this.#withDefaults(draft));
@@ -100,21 +102,24 @@ export class JsonCodec<Output, Input> {
             text,
             supplied.map((part) => ({ path: part.path, json: jsonOf(part) })),
           ),
+          next,
         );
     yield* draft.confirm(merge ?? NOTHING_MERGED);
     return { text: draft.text, value: draft.read.value as Output };
   }
 
-  *#draftOf(text: string): Steps<JsonDraft> {
-    const value = yield* this.#read(JSON.parse(text), 'bad-request', 'Nothing was stored, since the value');
+  *#draftOf(text: string, given: Input): Steps<JsonDraft> {
+    const value = yield* this.#read(JSON.parse(text), 'bad-request', 'Nothing was stored, since the value', given);
     return new JsonDraft(text, shapeOf(value), this.#tryRead);
   }
 
-  *#read(parsed: unknown, code: ErrorCodeName, subject: string): Steps<Output> {
+  *#read(parsed: unknown, code: ErrorCodeName, subject: string, given?: Input): Steps<Output> {
     const validation = yield* settled(this.#validate(parsed));
-    if (validation.issues === undefined) return validation.value;
-    const issues = [...validation.issues].slice(0, ISSUES_SHOWN).map(issueText).join('; ');
-    throw new MemDbError(code, `${subject} does not match the schema: ${issues}`, { cause: validation.issues });
+    if (!validation.issues) return validation.value;
+    const issues = [...validation.issues].slice(0, ISSUES_SHOWN);
+    const advice = issues.some((issue) => isDate(shapeAt(shapeOf(given), pathOf(issue))?.value)) ? DATE_ADVICE : '';
+    const message = `${subject} does not match the schema: ${issues.map(issueText).join('; ')}${advice}`;
+    throw new MemDbError(code, message, { cause: validation.issues });
   }
 
   readonly #tryRead: TryRead = (text, mayWait = true) => this.#trial(text, mayWait);
@@ -125,7 +130,7 @@ export class JsonCodec<Output, Input> {
       const begun = this.#validate(JSON.parse(text));
       if ('then' in begun && !mayWait) return void begun.then(undefined, () => {});
       const validation = yield* settled(begun);
-      return validation.issues === undefined ? shapeOf(validation.value) : undefined;
+      return validation.issues ? undefined : shapeOf(validation.value);
     } catch {
       return undefined;
     }
@@ -151,7 +156,12 @@ function run<Result>(steps: Steps<Result>, step = steps.next()): Result | Promis
   );
 }
 
-function issueText({ message, path = [] }: SchemaIssue): string {
-  const place = Array.from(path, (part) => String(typeof part === 'object' ? part.key : part)).join('.');
-  return place === '' ? message : `${place}: ${message}`;
+function pathOf({ path = [] }: SchemaIssue): Path {
+  const keys = Array.from(path, (part) => (typeof part === 'object' ? part.key : part));
+  return keys.map((key) => (typeof key === 'number' ? key : String(key)));
+}
+
+function issueText(issue: SchemaIssue): string {
+  const place = pathOf(issue).join('.');
+  return place === '' ? issue.message : `${place}: ${issue.message}`;
 }

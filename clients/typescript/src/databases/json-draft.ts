@@ -1,6 +1,6 @@
 import { isDate } from 'node:util/types';
 import { MemDbError } from '@memdb/protocol';
-import { type JsonMerge, jsonOf, updateRefusal } from './json-merge.js';
+import { type Change, type JsonMerge, jsonOf, updateRefusal } from './json-merge.js';
 import {
   columnsOf,
   differences,
@@ -23,12 +23,12 @@ export type TryRead = (text: string, mayWait?: boolean) => Steps<Shape | undefin
 
 type Column = readonly Pick<Part, 'path'>[];
 
-/** A value that shows whether the schema looks at a field. */
-const PROBE = '{"memdb":"probe"}';
-
 /**
  * The JSON of a value that is about to be stored. A Standard Schema tells nothing about itself, so each edit is tried out, and stays
  * only if the value then reads as it should.
+ *
+ * Invariant: **the schema sees no invented value**. An edit removes a field, or writes what the schema has returned for it, or what
+ * was stored there.
  */
 export class JsonDraft {
   text: string;
@@ -36,25 +36,36 @@ export class JsonDraft {
   read: Shape;
   /** A field whose default cannot be stored, and that would not read the same each time. */
   unsteady: Path | undefined = undefined;
-  /** Whether the schema has accepted the value at once. A probe then waits for no promise, which is how zod reports a throw. */
+  /** Whether the schema has accepted the value at once. A trial then waits for no promise, which is how zod reports a throw. */
   isSynchronous = false;
   readonly #tryRead: TryRead;
 
   constructor(text: string, read: Shape, tryRead: TryRead) {
     this.text = text;
     this.read = read;
-    this.#tryRead = tryRead;
+    this.#tryRead = (trial) => tryRead(trial, !this.isSynchronous);
   }
 
-  /** Stores the defaults that the schema supplies. Constant ones too: two reads in one millisecond take the time for a constant. */
+  /** Stores each field that the schema has added, since nothing tells a default from what it computes, or a time from a constant. */
   *storeDefaults(): Steps<void> {
-    const unstored = yield* this.#store(this.#absentFields());
+    let unstored: Part[] = [];
+    for (const column of yield* this.#store(this.#absentFields()))
+      if (yield* this.#isDefault(column)) unstored = unstored.concat(column);
     if (unstored.length === 0) return;
     const again = yield* this.#tryRead(this.text);
     // In an array that the schema sorts, a default is read at another index than it is absent.
     const names = new Set(unstored.map(({ path }) => path.at(-1)));
     const varying = differences(this.read, again).find(({ path }) => path.some((step) => names.has(step)));
     this.unsteady = (varying ?? unstored.find(({ shape }) => isDate(shape.value)))?.path;
+  }
+
+  /** Whether fields that could not be stored are defaults. What the schema computes anew at each read need not be stored. */
+  *#isDefault(column: readonly Part[]): Steps<boolean> {
+    const [forms] = storedFormsOf(column);
+    if (forms === undefined) return true;
+    const text = this.#edited(column, forms);
+    const read = yield* this.#tryRead(text);
+    return column.every((part) => hasPart(read, part)) || (yield* this.#isTaken(column, text, this.text));
   }
 
   /** Finishes the JSON of an update. Throws MemDbError unless it then reads as the function has meant it. */
@@ -66,33 +77,56 @@ export class JsonDraft {
       yield* this.#store(this.#absentFields().filter(({ path }) => !places.has(JSON.stringify(path))));
       yield* this.#dropRenamed(suspects, unchanged);
     }
-    yield* this.storeDefaults();
-    if (this.unsteady !== undefined)
-      throw updateRefusal(`the default of ${nameOf(this.unsteady)} cannot be stored`, UNSTEADY_ADVICE);
-    // What the schema computes from other fields follows them.
+    for (const column of columnsOf(changed.filter((part) => !hasPart(this.read, part))))
+      if (!(yield* this.#hasEffect(column)))
+        throw updateRefusal(
+          `the function has changed ${nameOfColumn(column)}, but the schema makes that from other fields, or turns it back`,
+          'Return those fields, as set takes them.',
+        );
     const lost = unchanged
       .filter((part) => !hasPart(this.read, part))
       .flatMap(({ path, shape }) => differences(shape, shapeAt(this.read, path), path));
-    for (const column of columnsOf(lost))
-      if (yield* this.#isTaken(column))
-        throw updateRefusal(`${nameOfColumn(column)} would read differently, although the function has not changed it`);
-    for (const column of columnsOf(changed.filter((part) => !hasPart(this.read, part))))
-      if (!(yield* this.#isTaken(column)))
-        throw updateRefusal(
-          `the function has changed ${nameOfColumn(column)}, which the schema makes from other fields`,
-          'Return those fields, as set takes them.',
-        );
+    for (const column of columnsOf(lost)) yield* this.#dropComputed(column);
+    yield* this.storeDefaults();
+    if (this.unsteady !== undefined)
+      throw updateRefusal(`the default of ${nameOf(this.unsteady)} cannot be stored`, UNSTEADY_ADVICE);
+  }
+
+  /** Whether the value would read differently without these changed fields, or with their former JSON. */
+  *#hasEffect(column: readonly Change[]): Steps<boolean> {
+    const former = this.#edited(
+      column,
+      column.map(({ stored }) => stored),
+    );
+    return (
+      (yield* this.#isTaken(column, this.text, this.#without(column))) ||
+      (yield* this.#isTaken(column, this.text, former))
+    );
+  }
+
+  /**
+   * These fields read differently now, so the schema must compute them from others. Their outdated copies leave the JSON, and are
+   * stored anew with the defaults.
+   */
+  *#dropComputed(column: ReturnType<typeof differences>): Steps<void> {
+    if (yield* this.#isTaken(column, this.text, this.#without(column)))
+      throw updateRefusal(`${nameOfColumn(column)} would read differently, although the function has not changed it`);
+    const stored = shapeOfJson(this.text);
+    const text = this.#without(column.filter(({ path, one }) => shapeAt(stored, path)?.text === one?.text));
+    const read = text === this.text ? undefined : yield* this.#tryRead(text);
+    if (read !== undefined) [this.text, this.read] = [text, read];
   }
 
   #absentFields(): Part[] {
     return this.read.text === this.text ? [] : extraFields(shapeOfJson(this.text), this.read);
   }
 
-  /** Stores those of these absent fields that the schema takes from the JSON. Returns the ones that would not read back. */
-  *#store(fields: readonly Part[]): Steps<Part[]> {
-    let unstored: Part[] = [];
-    for (const column of columnsOf(fields))
-      if ((yield* this.#isTaken(column)) && !(yield* this.#storeColumn(column))) unstored = unstored.concat(column);
+  /** Stores these absent fields. Returns the ones that would not read back. */
+  *#store(fields: readonly Part[]): Steps<Part[][]> {
+    const columns = columnsOf(fields);
+    if (columns.length > 1 && (yield* this.#storeColumn(fields))) return [];
+    const unstored: Part[][] = [];
+    for (const column of columns) if (!(yield* this.#storeColumn(column))) unstored.push(column);
     return unstored;
   }
 
@@ -101,14 +135,15 @@ export class JsonDraft {
     const mayDiffer = new Set([...this.#absentFields(), ...column].map(({ path }) => JSON.stringify(path)));
     const isExpected = ({ path }: Pick<Part, 'path'>): boolean =>
       path.some((_, at) => mayDiffer.has(JSON.stringify(path.slice(0, at + 1))));
+    // A column of a sorted array may have been written into other elements than those that lack it.
+    const names = new Set(column.map(({ path }) => path.at(-1)));
+    const isMisplaced = (part: Pick<Part, 'path'>): boolean =>
+      !isExpected(part) && part.path.some((step) => names.has(step));
     for (const forms of storedFormsOf(column)) {
-      const text = edited(
-        this.text,
-        column.map(({ path }, at) => ({ path, json: forms[at] })),
-      );
+      const text = this.#edited(column, forms);
       const read = yield* this.#tryRead(text);
-      if (!read || !column.every((part) => hasPart(read, part)) || !differences(this.read, read).every(isExpected))
-        continue;
+      if (!read || !column.every((part) => hasPart(read, part))) continue;
+      if (differences(this.read, read).some(isMisplaced) || (yield* this.#differsSteadily(read, isExpected))) continue;
       [this.text, this.read] = [text, read];
       return true;
     }
@@ -117,14 +152,10 @@ export class JsonDraft {
 
   /** Removes the stored fields that the schema shows under a name that the function has dropped. */
   *#dropRenamed(suspects: Column, unchanged: readonly Part[]): Steps<void> {
-    const without = (column: Column): string =>
-      edited(
-        this.text,
-        column.map(({ path }) => ({ path, json: undefined })),
-      );
-    if (yield* this.#isUnaffected(yield* this.#tryRead(without(suspects)), [])) return;
+    const withoutAll = yield* this.#tryRead(this.#without(suspects));
+    if (withoutAll !== undefined && !(yield* this.#differsSteadily(withoutAll))) return;
     for (const column of columnsOf(suspects)) {
-      const text = without(column);
+      const text = this.#without(column);
       const read = yield* this.#tryRead(text);
       const isKept = (part: Part): boolean => hasPart(read, part) || !hasPart(this.read, part);
       if (read !== undefined && unchanged.every(isKept) && (yield* this.#differsSteadily(read)))
@@ -133,25 +164,41 @@ export class JsonDraft {
   }
 
   /** Whether `read` differs from the draft's in a part that is the same at each read. */
-  *#differsSteadily(read: Shape): Steps<boolean> {
-    const found = differences(this.read, read);
+  *#differsSteadily(read: Shape, isExpected?: (part: Column[number]) => boolean): Steps<boolean> {
+    const found = differences(this.read, read).filter((part) => !isExpected?.(part));
     const again = found.length === 0 ? undefined : yield* this.#tryRead(this.text);
     return found.some(({ path, one }) => shapeAt(again, path)?.text === one?.text);
   }
 
-  /** Whether the schema reads these fields from the JSON, and does not compute them or leave them out. */
-  *#isTaken(column: Column): Steps<boolean> {
-    const probes = column.map(({ path }) => ({ path, json: PROBE }));
-    const probed = yield* this.#tryRead(edited(this.text, probes), !this.isSynchronous);
-    const [{ path } = { path: [] }] = column;
-    return path.length === 0 || !(yield* this.#isUnaffected(probed, path));
+  /**
+   * Whether the schema reads these fields from the JSON, and does not compute them: `text` and `other` differ only in them. A field
+   * that depends on the time differs as well between the reads before and after.
+   */
+  *#isTaken(column: Column, text: string, other: string): Steps<boolean> {
+    if (column.some(({ path }) => fieldOf(path).length === 0)) return true;
+    if (text === other) return false;
+    const [before, read] = [yield* this.#tryRead(text), yield* this.#tryRead(other)];
+    if (before === undefined || read === undefined) return true;
+    const differing = column.filter(({ path }) => shapeAt(before, path)?.text !== shapeAt(read, path)?.text);
+    const after = differing.length === 0 ? undefined : yield* this.#tryRead(text);
+    return differing.some(({ path }) => shapeAt(after, path)?.text === shapeAt(before, path)?.text);
   }
 
-  /** Whether a trial has read at `path` what the draft reads there. A part that depends on the time may equal only a later read. */
-  *#isUnaffected(trial: Shape | undefined, path: Path): Steps<boolean> {
-    const isAsIn = (read: Shape | undefined): boolean => shapeAt(trial, path)?.text === shapeAt(read, path)?.text;
-    return trial !== undefined && (isAsIn(this.read) || isAsIn(yield* this.#tryRead(this.text)));
+  #edited(column: Column, forms: readonly (string | undefined)[]): string {
+    return edited(
+      this.text,
+      column.map(({ path }, at) => ({ path: forms[at] === undefined ? fieldOf(path) : path, json: forms[at] })),
+    );
   }
+
+  #without(column: Column): string {
+    return this.#edited(column, []);
+  }
+}
+
+/** The innermost field that has this part. An element cannot be removed alone, since the later ones would move. */
+function fieldOf(path: Path): Path {
+  return path.slice(0, path.findLastIndex((step) => typeof step === 'string') + 1);
 }
 
 export const UNSTEADY_ADVICE =

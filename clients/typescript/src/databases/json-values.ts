@@ -1,15 +1,6 @@
-import { byteText, MemDbError, RowKind } from '@memdb/protocol';
-import { checkedKeyBytes } from '../calls/arguments.js';
-import { expiryOf } from '../calls/settings.js';
-import type {
-  CasOptions,
-  Key,
-  OperationOptions,
-  QuorumGetOptions,
-  ReadOptions,
-  SetOptions,
-  WriteOptions,
-} from '../options.js';
+import { MemDbError, RowKind } from '@memdb/protocol';
+import type { CasOptions, Key, QuorumGetOptions, ReadOptions, SetOptions, WriteOptions } from '../options.js';
+import type { ClientPorts } from '../ports.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
@@ -20,8 +11,7 @@ import { JsonCodec } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeFolder, RangeScan, type RangeSource } from './ranges/range-scan.js';
-import type { OptimisticRun, TransactionContext } from './transaction-call.js';
-import { TransactionCall } from './transaction-call.js';
+import type { SharedUpdates } from './shared-updates.js';
 
 /** The result of a typed `quorumGet`. The answers of the single replicas stay text, since an old one need not match the schema. */
 export interface JsonQuorumResult<Output> extends Omit<QuorumGetResult, 'value' | 'mostUpToDate'> {
@@ -39,20 +29,11 @@ export interface JsonRow<Output> {
 /** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
 export type Updater<Output, Input> = (value: Output | undefined) => Input | Promise<Input>;
 
-/** Like `cas`, but the key keeps the expiry that it has at that moment. */
-export type ReplaceValue = (
-  key: Key,
-  expected: Uint8Array,
-  next: string,
-  options: OperationOptions,
-) => Promise<boolean>;
-
 /** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
   readonly #keys: KeyCalls & { readonly number: number };
   readonly #codec: JsonCodec<Output, Input>;
-  readonly #replace: ReplaceValue;
-  readonly #context: TransactionContext;
+  readonly #updates: SharedUpdates;
   readonly #ranges: RangeSource;
 
   static {
@@ -68,15 +49,14 @@ export class JsonValues<Output, Input = Output> {
 
   constructor(
     keys: KeyCalls & { readonly number: number },
-    replace: ReplaceValue,
-    context: TransactionContext,
+    updates: SharedUpdates,
+    ports: ClientPorts,
     ranges: RangeSource,
     schema: StandardSchema<Input, Output> | undefined,
   ) {
     this.#keys = keys;
-    this.#codec = new JsonCodec(schema, context.ports);
-    this.#replace = replace;
-    this.#context = context;
+    this.#codec = new JsonCodec(schema, ports);
+    this.#updates = updates;
     this.#ranges = ranges;
   }
 
@@ -103,8 +83,8 @@ export class JsonValues<Output, Input = Output> {
    * Replaces the whole value, and stores the schema's defaults with it. Fails with `bad-request` if JSON cannot hold the value exactly,
    * or if it does not match the schema.
    *
-   * To find the defaults, it runs the schema several times, also on trial values. If the schema would not accept its
-   * own default as JSON, as with `z.date()`, `set` emits a `MemDbWarning`, and `update` fails.
+   * It stores each field that the schema adds, also a computed one, after the schema has accepted the value with it. If the schema
+   * would not accept its own default as JSON, as with `z.date()`, `set` emits a `MemDbWarning`, and `update` fails.
    */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
     const text = this.#codec.encode(value);
@@ -162,6 +142,9 @@ export class JsonValues<Output, Input = Output> {
    * should have no other effects. If it throws, nothing is written. The key keeps its expiry unless the options give one.
    * Fields that `change` leaves as they are, or that the schema hides from it, keep their stored JSON.
    *
+   * A client's waiting updates of one key share a read and a write: their functions run one after the other, each on the result of
+   * the one before. No call returns before that write is durable.
+   *
    * An element of an array keeps its hidden fields if `change` returns the same object or an equal one, or a copy with
    * the same `id`. Without an `id`, the first text that differs in all elements serves as one, or else the index. A
    * copy with another `id`, or in another array, is a new element, and so is all input for the schema.
@@ -174,46 +157,13 @@ export class JsonValues<Output, Input = Output> {
   async update(key: Key, change: Updater<Output, Input>, options?: CasOptions): Promise<Output> {
     if (typeof change !== 'function')
       throw badArgument('update takes a function, such as (value) => ({ ...value, isPaid: true }).');
-    const call = new TransactionCall(this.#context, options, 'update');
-    const { ttlMs, expiresAtMs } = expiryOf(options);
-    const lifetime = ttlMs === 0 ? expiresAtMs !== 0 && { expiresAt: new Date(expiresAtMs) } : { ttlMs };
-    return call.run(
-      (optionsOfRead) => new UpdateRun(key, optionsOfRead),
-      async (run) => {
-        const bytes = await this.#keys.getBytes(key, {
-          ...run.optionsOfRead(),
-          consistency: 'quorum',
-        });
-        const opened = await this.#codec.open(bytes);
-        const next = await change(opened.value);
-        if (next === undefined)
-          throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
-        const { text, value } = await opened.encode(next);
-        run.commit = (limits) =>
-          lifetime || bytes === undefined
-            ? this.#keys.cas(key, bytes, text, { ...limits, ...lifetime })
-            : this.#replace(key, bytes, text, limits);
-        return value;
-      },
-    );
-  }
-}
-
-/** One run of an update: a transaction that reads and writes one key. */
-class UpdateRun implements OptimisticRun {
-  readonly hasConflict = false;
-  readonly hasWrites = true;
-  readonly writtenKeys: string[];
-  readonly optionsOfRead: () => OperationOptions;
-  /** Set once the next value is known. */
-  commit!: OptimisticRun['commit'];
-
-  constructor(key: Key, optionsOfRead: () => OperationOptions) {
-    this.writtenKeys = [byteText(checkedKeyBytes(key))];
-    this.optionsOfRead = optionsOfRead;
-  }
-
-  hasRead(): boolean {
-    return true;
+    const work = async (bytes: Uint8Array | undefined) => {
+      const opened = await this.#codec.open(bytes);
+      const next = await change(opened.value);
+      if (next === undefined)
+        throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
+      return opened.encode(next);
+    };
+    return this.#updates.run(key, work, options);
   }
 }

@@ -41,20 +41,19 @@ import { scanRequest } from '../request/prepared-request.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls, runCall } from '../request/tracing.js';
-import { CommitQueue } from './commit-queue.js';
 import type { Database } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
-import { JsonValues, type ReplaceValue } from './json-values.js';
+import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
 import { failed, forManyKeys } from './many-keys.js';
 import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { partitionedRanges } from './ranges/range-sources.js';
-import type { TransactionContext } from './transaction-call.js';
+import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
 
 /** One of the databases 0 to 15. Its keys are those of the client, behind the prefix of the database. */
 export class PartitionedDatabase implements Database {
@@ -62,7 +61,8 @@ export class PartitionedDatabase implements Database {
   readonly #client: KeyCalls;
   readonly #calls: Calls;
   readonly #prefix: Uint8Array;
-  readonly #transactions: TransactionContext;
+  readonly #ports: ClientPorts;
+  readonly #updates: SharedUpdates;
   readonly #ranges: RangeSource;
 
   static {
@@ -70,7 +70,8 @@ export class PartitionedDatabase implements Database {
   }
 
   constructor(number: number, client: KeyCalls, calls: Calls, ports: ClientPorts) {
-    this.#transactions = { calls, ports, commits: new CommitQueue() };
+    this.#ports = ports;
+    this.#updates = new SharedUpdates({ calls, ports, keys: this, replace: this.#replace });
     this.number = number;
     this.#client = client;
     this.#calls = calls;
@@ -160,16 +161,15 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#replace, this.#transactions, this.#ranges, schema);
+    return new JsonValues(this, this.#updates, this.#ports, this.#ranges, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
   watch(options?: WatchOptions): KeyWatch;
   watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
-    const { calls, ports } = this.#transactions;
     return new KeyWatch(
-      calls,
-      ports,
+      this.#calls,
+      this.#ports,
       checkWatchOfKeys(options),
       pollLogsAs(this.#listed, (key) => (this.#has(key) ? this.#shown(key) : undefined)),
     );

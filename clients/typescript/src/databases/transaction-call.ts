@@ -2,7 +2,7 @@ import { MemDbError } from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
 import { Alarm } from '../connection/alarm.js';
 import type { OperationOptions } from '../options.js';
-import type { ClientPorts } from '../ports.js';
+import type { ClientPorts, Random } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
 import { inTime } from '../request/in-time.js';
 import { backoffMs, pause } from '../request/retry.js';
@@ -13,7 +13,7 @@ import type { TransactionRun } from './transaction.js';
 /** The pause after the first conflict, and the longest. */
 const [PAUSE_FIRST_MS, PAUSE_MAX_MS] = [2, 128];
 /** A transaction that runs again keeps its turn for at most this long. Its function may be waiting for a later one. */
-const TURN_MS_MAX = 250;
+export const TURN_MS_MAX = 250;
 
 export interface TransactionContext {
   readonly calls: Calls;
@@ -21,14 +21,9 @@ export interface TransactionContext {
   readonly ports: ClientPorts;
 }
 
-/** One run of a function whose writes count only if what it has read is unchanged. */
-export type OptimisticRun = Pick<TransactionRun, 'hasConflict' | 'hasWrites' | 'writtenKeys' | 'hasRead' | 'commit'> &
-  Partial<Pick<TransactionRun, 'checkNoReadIsOpen' | 'end'>>;
-
-/** One call of `transaction` or `update`. Invariant: **the function runs again only if its last run is sure to have written nothing**. */
+/** One call of `transaction`. Invariant: **the function runs again only if its last run is sure to have written nothing**. */
 export class TransactionCall {
   readonly #context: TransactionContext;
-  readonly #noun: string;
   readonly #timeoutMs: number;
   readonly #signal: AbortSignal | undefined;
   readonly #endMs: number;
@@ -37,8 +32,7 @@ export class TransactionCall {
   #conflicts = 0;
 
   /** Throws MemDbError for invalid options. */
-  constructor(context: TransactionContext, options: OperationOptions | undefined, noun = 'transaction') {
-    this.#noun = noun;
+  constructor(context: TransactionContext, options: OperationOptions | undefined) {
     this.#context = context;
     this.#timeoutMs = context.calls.timeoutOf(options);
     context.calls.ignored.warnOfAll(options);
@@ -47,9 +41,9 @@ export class TransactionCall {
     this.#turnTimer = new Alarm(context.ports.timers);
   }
 
-  async run<Run extends OptimisticRun, Result>(
-    begin: (optionsOfRead: () => OperationOptions) => Run,
-    work: (run: Run) => Result | Promise<Result>,
+  async run<Result>(
+    begin: (optionsOfRead: () => OperationOptions) => TransactionRun,
+    work: (run: TransactionRun) => Result | Promise<Result>,
   ): Promise<Result> {
     if (typeof work !== 'function') throw badArgument('transaction takes a function, such as async (tx) => { … }.');
     const { calls, ports } = this.#context;
@@ -62,7 +56,7 @@ export class TransactionCall {
         if (!run.hasConflict && !isOutdated && (await this.#commit(run))) return result as Result;
         if (this.#turn !== undefined && !this.#turnTimer.isRunning) this.#turnTimer.start(TURN_MS_MAX, this.#turn.end);
         if (isOutdated) continue;
-        const pauseMs = backoffMs(this.#conflicts++, PAUSE_FIRST_MS, PAUSE_MAX_MS, ports.random);
+        const pauseMs = pauseAfterConflicts(this.#conflicts++, ports.random);
         await pause(ports.timers, Math.max(0, Math.min(pauseMs, this.#leftMs)), this.#signal);
       }
     } finally {
@@ -81,33 +75,33 @@ export class TransactionCall {
   }
 
   /** What a run with a conflict returns or throws does not count. */
-  async #runFunction<Run extends OptimisticRun, Result>(
-    run: Run,
-    work: (run: Run) => Result | Promise<Result>,
+  async #runFunction<Result>(
+    run: TransactionRun,
+    work: (run: TransactionRun) => Result | Promise<Result>,
   ): Promise<Result | undefined> {
     try {
       const result = await this.#inTime(async () => runCallback(() => work(run)));
-      run.checkNoReadIsOpen?.();
+      await run.checkComplete();
       return result;
     } catch (error) {
       if (run.hasConflict) return undefined;
       throw error;
     } finally {
-      run.end?.();
+      run.end();
     }
   }
 
   /** Waits for the client's earlier transactions that write the same keys. Returns whether the run had read one of those. */
-  async #awaitTurn(run: OptimisticRun): Promise<boolean> {
+  async #awaitTurn(run: TransactionRun): Promise<boolean> {
     if (this.#turn !== undefined) return false;
-    this.#turn = this.#context.commits.takeTurn(run.writtenKeys);
+    this.#turn = this.#context.commits.takeTurn(run.contendedKeys);
     const { earlier, sharedKeys } = this.#turn;
     if (earlier === undefined) return false;
-    await this.#inTime(() => earlier, `it waited for other ${this.#noun}s of this client that write the same keys`);
+    await this.#inTime(() => earlier, 'it waited for other transactions of this client that write the same keys');
     return sharedKeys.some((key) => run.hasRead(key));
   }
 
-  async #commit(run: OptimisticRun): Promise<boolean> {
+  async #commit(run: TransactionRun): Promise<boolean> {
     if (!run.hasWrites) return true;
     const { commits } = this.#context;
     const slot = commits.takeSlot();
@@ -124,18 +118,31 @@ export class TransactionCall {
   /** Stops waiting for `work` at the deadline, or when the signal fires. */
   #inTime<Result>(work: () => Promise<Result>, reason?: string): Promise<Result> {
     const { timers } = this.#context.ports;
-    return inTime(timers, this.#leftMs, this.#signal, work, () => this.#unfinishedError(reason));
+    return inTime(timers, this.#leftMs, this.#signal, work, () =>
+      unfinishedError(
+        'transaction',
+        { timeoutMs: this.#timeoutMs, signal: this.#signal, conflicts: this.#conflicts },
+        reason,
+      ),
+    );
   }
+}
 
-  #unfinishedError(reason: string | undefined): MemDbError {
-    const outcome = 'not-applied';
-    const cause = this.#signal?.reason;
-    if (this.#signal?.aborted === true)
-      return new MemDbError('aborted', `The ${this.#noun} was aborted. It had no effect.`, { outcome, cause });
-    const times = this.#conflicts === 1 ? 'once' : `${this.#conflicts} times`;
-    const conflicts = `other writes changed the keys that it had read ${times}`;
-    const why = reason ?? (this.#conflicts === 0 ? 'its function, or a read, took too long' : conflicts);
-    const message = `The ${this.#noun} did not finish within ${this.#timeoutMs} ms (timeoutMs): ${why}. It had no effect.`;
-    return new MemDbError('timeout', message, { outcome });
-  }
+export function pauseAfterConflicts(earlier: number, random: Random): number {
+  return backoffMs(earlier, PAUSE_FIRST_MS, PAUSE_MAX_MS, random);
+}
+
+/** The error of a transaction or an update that has written nothing by its deadline, or when its signal has fired. */
+export function unfinishedError(
+  noun: string,
+  { timeoutMs, signal, conflicts }: { timeoutMs: number; signal: AbortSignal | undefined; conflicts: number },
+  reason: string | undefined,
+): MemDbError {
+  const outcome = 'not-applied';
+  if (signal?.aborted === true)
+    return new MemDbError('aborted', `The ${noun} was aborted. It had no effect.`, { outcome, cause: signal.reason });
+  const changes = `other writes changed the keys that it had read ${conflicts === 1 ? 'once' : `${conflicts} times`}`;
+  const why = reason ?? (conflicts === 0 ? 'its function, or a read, took too long' : changes);
+  const message = `The ${noun} did not finish within ${timeoutMs} ms (timeoutMs): ${why}. It had no effect.`;
+  return new MemDbError('timeout', message, { outcome });
 }

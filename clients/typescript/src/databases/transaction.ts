@@ -1,13 +1,27 @@
 import { byteText, MemDbError, type RespValue } from '@memdb/protocol';
-import { checkedBytes, checkedKeyBytes, checkOptionNames } from '../calls/arguments.js';
+import { checkedBytes, checkedKeyBytes, checkedOptions, checkOptionNames, otherFieldsOf } from '../calls/arguments.js';
+import { checkedInt64, INT64_MAX, INT64_MIN } from '../calls/change.js';
+import type { Command } from '../collections/collection-commands.js';
 import { arrayOf, checkedReply, optional, readBytes, readNumber, readText } from '../collections/replies.js';
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument } from '../request/failures.js';
-import { isBytes } from '../request/text.js';
+import { isBytes, textOf } from '../request/text.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import { expiryWords, type RootKey, type Words } from './root-key.js';
+import {
+  type CollectionAccess,
+  hashIn,
+  listIn,
+  setIn,
+  sortedSetIn,
+  type TransactionHash,
+  type TransactionList,
+  type TransactionSetOf,
+  type TransactionSortedSet,
+} from './transaction-collections.js';
+import { TransactionWrites } from './transaction-writes.js';
 
 /** What the function of `database.transaction` reads and writes with. It is valid until that function returns. */
 export interface Transaction {
@@ -19,25 +33,43 @@ export interface Transaction {
   set(key: Key, value: Value, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void;
   /** Deletes a key of any type at the commit. */
   delete(key: Key): void;
+  /**
+   * Adds to the 64-bit integer under `key` at the commit, without reading it, so that it conflicts with no other add. An absent key
+   * counts as 0, and the key keeps its expiry. If the sum would pass a bound, the transaction writes nothing, and fails with
+   * `out-of-bounds` and that `key`.
+   *
+   * @example tx.add('stock:tea', -1, { min: 0 });
+   */
+  add(key: Key, amount: number | bigint, bounds?: AddBounds): void;
+  /**
+   * The hash at `key`. As with the other collections, its writes return nothing, and it cannot be read after them.
+   *
+   * @example const cart = await tx.hash('cart:ada').getAll(); tx.hash('cart:ada').clear();
+   */
+  hash(key: Key): TransactionHash;
+  setOf(key: Key): TransactionSetOf;
+  sortedSet(key: Key): TransactionSortedSet;
+  list(key: Key): TransactionList;
   /** The same keys as typed values, as `db.json` has them. */
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonTransaction<Output, Input>;
+}
+
+/** The lowest and the highest sum that `tx.add` may leave. */
+export interface AddBounds {
+  readonly min?: number | bigint | undefined;
+  readonly max?: number | bigint | undefined;
 }
 
 export interface JsonTransaction<Output, Input = Output> {
   get(key: Key): Promise<Output | undefined>;
   /** It returns a promise, which must be awaited, only if the schema validates asynchronously. */
   set(key: Key, value: Input, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void | Promise<void>;
-}
-
-interface Write {
-  readonly name: Uint8Array;
-  /** Undefined deletes the key. */
-  readonly value: Uint8Array | undefined;
-  readonly expiry: Words;
+  delete(key: Key): void;
 }
 
 interface Read {
   readonly name: Uint8Array;
+  readonly command: Command;
   readonly resolve: (reply: RespValue) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -55,15 +87,6 @@ interface Fetched {
 /** A run that has read up to this many keys checks them with each further read, and so finds a conflict early. */
 const ALWAYS_GUARDED_KEYS_MAX = 16;
 
-/** Each write has four arguments: its key, `set`, `px`, `pxat` or `del`, its value, and its expiry. */
-const COMMIT_SCRIPT = `for at = 1, #ARGV, 4 do
-  local key, verb = ARGV[at], ARGV[at + 1]
-  if verb == 'del' then redis.call('del', key)
-  elseif verb == 'set' then redis.call('set', key, ARGV[at + 2])
-  else redis.call('set', key, ARGV[at + 2], verb, ARGV[at + 3]) end
-end
-return 1`;
-
 /**
  * One run of a transaction's function (docs/design/transactions-and-locks.md#transactions).
  *
@@ -76,8 +99,12 @@ export class TransactionRun implements Transaction {
   readonly #root: RootKey;
   readonly #ports: ClientPorts;
   readonly #optionsOfRead: () => OperationOptions;
-  readonly #replies: Map<string, Promise<RespValue>> = new Map();
-  readonly #writes: Map<string, Write> = new Map();
+  /** The replies to `get`, by key. */
+  readonly #values: Map<string, Promise<RespValue>> = new Map();
+  readonly #readKeys: Set<string> = new Set();
+  readonly #writes: TransactionWrites = new TransactionWrites();
+  /** The calls on collections without which nothing may be committed. */
+  readonly #required: Promise<unknown>[] = [];
   /** The keys that were read, each followed by its version. */
   readonly #versions: Value[] = [];
   /** The version of the database at the last guarded read, if that is known. */
@@ -95,23 +122,47 @@ export class TransactionRun implements Transaction {
   }
 
   get(key: Key): Promise<string | undefined> {
-    return handled(this.#read(key).then(optional(readText)));
+    return handled(this.#get(key).then(optional(readText)));
   }
 
   getBytes(key: Key): Promise<Uint8Array | undefined> {
-    return handled(this.#read(key).then(optional(readBytes)));
+    return handled(this.#get(key).then(optional(readBytes)));
   }
 
   set(key: Key, value: Value, expiry?: Pick<CasOptions, 'ttlMs' | 'expiresAt'>): void {
     checkOptionNames(expiry ?? {});
-    this.#write(key, checkedBytes(value), expiryWords(expiry));
+    this.#writes.replace(this.#nameOf(key), checkedBytes(value), expiryWords(expiry));
   }
 
   delete(key: Key, second?: unknown): void {
     // An index from `forEach` is harmless, and so is the key that a `Set` passes twice.
     if (second !== key && (typeof second === 'string' || isBytes(second)))
       throw badArgument('tx.delete takes one key; call it for each.');
-    this.#write(key, undefined, []);
+    this.#writes.replace(this.#nameOf(key), null, []);
+  }
+
+  add(key: Key, amount: number | bigint, bounds: AddBounds = {}): void {
+    const [other] = otherFieldsOf(checkedOptions(bounds), ['min', 'max']);
+    if (other !== undefined) throw badArgument(`tx.add takes { min, max }, and has no option ${other}.`);
+    const { min = INT64_MIN, max = INT64_MAX } = bounds;
+    const words = [amount, min, max].map((number) => `${checkedInt64(number)}`);
+    this.#writes.edit(this.#nameOf(key), ['memdb.add', ...words]);
+  }
+
+  hash(key: Key): TransactionHash {
+    return hashIn(this.#accessTo(key));
+  }
+
+  setOf(key: Key): TransactionSetOf {
+    return setIn(this.#accessTo(key));
+  }
+
+  sortedSet(key: Key): TransactionSortedSet {
+    return sortedSetIn(this.#accessTo(key));
+  }
+
+  list(key: Key): TransactionList {
+    return listIn(this.#accessTo(key));
   }
 
   json<Output, Input>(schema?: StandardSchema<Input, Output>): JsonTransaction<Output, Input> {
@@ -129,6 +180,7 @@ export class TransactionRun implements Transaction {
           }),
         );
       },
+      delete: (key) => this.delete(key),
     };
   }
 
@@ -138,69 +190,74 @@ export class TransactionRun implements Transaction {
   }
 
   get hasWrites(): boolean {
-    return this.#writes.size !== 0;
+    return this.#writes.list.length !== 0;
   }
 
-  /** With one character for each byte, as `hasRead` takes them. */
-  get writtenKeys(): string[] {
-    return [...this.#writes.keys()];
+  /** The written keys over which transactions may conflict, with one character for each byte, as `hasRead` takes them. */
+  get contendedKeys(): string[] {
+    return this.#writes.keys.filter((key) => this.hasRead(key) || this.#writes.writtenTo(key) !== 'edited');
   }
 
   hasRead(key: string): boolean {
-    return this.#replies.has(key);
+    return this.#readKeys.has(key);
   }
 
-  /** Throws MemDbError otherwise, since the writes that depend on that read would be missing. */
-  checkNoReadIsOpen(): void {
+  /** Call it when the function has returned. Rejects with MemDbError if writes would be missing, as those that depend on an open read. */
+  async checkComplete(): Promise<void> {
     if (this.#unvalidated !== 0)
       throw badArgument('an asynchronous schema has not accepted a value of this transaction; await each typed set.');
     if (this.#isReading)
-      throw badArgument("the transaction's function returned while a read was under way; await each tx.get.");
+      throw badArgument("the transaction's function returned while a read was under way; await each read.");
+    if (this.#required.length !== 0) await Promise.all(this.#required);
   }
 
   /** Sends the writes, unless what was read has changed. Returns whether they were committed. */
   async commit(options: OperationOptions): Promise<boolean> {
-    const claim = { keys: () => Array.from(this.#writes.values(), ({ name }) => name), isWrite: true };
-    const { replies } = await this.#root.execute([...this.#guard(), this.#commandOfWrites()], options, true, claim);
-    if (replies.length !== 0) checkedReply(replies[0]);
+    const claim = { keys: () => this.#writes.list.map(({ name }) => name), isWrite: true };
+    const { replies } = await this.#root.execute([...this.#guard(), this.#writes.command()], options, true, claim);
+    if (replies[0] !== undefined) this.#writes.check(replies[0]);
     return replies.length !== 0;
-  }
-
-  /** All writes are one command, since one that fails takes back only itself. Its arguments are checked before it runs. */
-  #commandOfWrites(): Words {
-    const writes = [...this.#writes.values()];
-    if (writes.every(({ value, expiry }) => value !== undefined && expiry.length === 0))
-      return ['mset', ...writes.flatMap(({ name, value = '' }) => [name, value])];
-    const words = writes.flatMap(({ name, value, expiry: [verb = 'set', ms = ''] }) =>
-      value === undefined ? [name, 'del', '', ''] : [name, verb, value, ms],
-    );
-    return ['eval', COMMIT_SCRIPT, '0', ...words];
   }
 
   #guard(): Words[] {
     return this.#versions.length === 0 ? [] : [['memdb.unchanged', ...this.#versions]];
   }
 
-  #write(key: Key, value: Uint8Array | undefined, expiry: Words): void {
+  #nameOf(key: Key): Uint8Array {
     if (this.#isEnded) throw endedError();
-    const name = checkedKeyBytes(key);
-    this.#writes.set(byteText(name), { name, value, expiry });
+    return checkedKeyBytes(key);
   }
 
-  async #read(key: Key): Promise<RespValue> {
-    if (this.#isEnded) throw endedError();
-    const name = checkedKeyBytes(key);
+  async #get(key: Key): Promise<RespValue> {
+    const name = this.#nameOf(key);
     const text = byteText(name);
-    const written = this.#writes.get(text);
-    if (written !== undefined) return written.value ?? null;
-    let reply = this.#replies.get(text);
-    if (reply === undefined) {
-      reply = new Promise((resolve, reject) => this.#unsent.push({ name, resolve, reject }));
-      this.#replies.set(text, reply);
-      if (!this.#isReading) this.#ports.timers.endOfTurn(() => void this.#sendReads());
-      this.#isReading = true;
-    }
+    const written = this.#writes.writtenTo(text);
+    if (written === 'edited') throw readAfterWriteError(name);
+    if (written !== undefined) return written;
+    const reply = this.#values.get(text) ?? this.#read(name, ['get']);
+    this.#values.set(text, reply);
     return checkedReply(await reply);
+  }
+
+  #accessTo(key: Key): CollectionAccess {
+    const name = Uint8Array.from(this.#nameOf(key));
+    return {
+      read: (command) => {
+        if (this.#writes.writtenTo(byteText(this.#nameOf(name))) !== undefined) throw readAfterWriteError(name);
+        return this.#read(name, command).then(checkedReply);
+      },
+      write: (command) => this.#writes.edit(this.#nameOf(name), command),
+      require: (call) => {
+        this.#required.push(handled(call));
+        if (this.#isEnded) throw endedError();
+      },
+    };
+  }
+
+  #read(name: Uint8Array, command: Command): Promise<RespValue> {
+    if (!this.#isReading) this.#ports.timers.endOfTurn(() => void this.#sendReads());
+    this.#isReading = true;
+    return new Promise((resolve, reject) => this.#unsent.push({ name, command, resolve, reject }));
   }
 
   /** One request is in flight at a time, since the next must carry the versions that it returns. */
@@ -209,11 +266,11 @@ export class TransactionRun implements Transaction {
       const reads = this.#unsent;
       this.#unsent = [];
       try {
-        const replies = await this.#fetch(reads.map(({ name }) => name));
+        const replies = await this.#fetch(reads);
         for (const [at, { resolve }] of reads.entries()) resolve(replies[at] ?? null);
       } catch (error) {
         for (const { name, reject } of reads) {
-          this.#replies.delete(byteText(name));
+          this.#values.delete(byteText(name));
           reject(error);
         }
       }
@@ -221,21 +278,27 @@ export class TransactionRun implements Transaction {
     this.#isReading = false;
   }
 
-  async #fetch(names: readonly Uint8Array[]): Promise<readonly RespValue[]> {
+  async #fetch(reads: readonly Read[]): Promise<readonly RespValue[]> {
     if (this.hasConflict) throw conflictError();
-    const isGuardLong = this.#snapshot !== undefined && this.#versions.length > 2 * names.length;
-    let fetched = isGuardLong ? await this.#query([], names) : undefined;
+    const isGuardLong = this.#snapshot !== undefined && this.#versions.length > 2 * reads.length;
+    let fetched = isGuardLong ? await this.#query([], reads) : undefined;
     if (fetched?.isInSnapshot !== true) {
-      fetched = await this.#query(this.#guard(), names);
+      fetched = await this.#query(this.#guard(), reads);
       this.#snapshot = fetched.snapshot;
     }
-    for (const [at, version] of fetched.versions.entries()) this.#versions.push(names[at] as Uint8Array, `${version}`);
+    for (const [at, { name }] of reads.entries()) {
+      const key = byteText(name);
+      if (!this.#readKeys.has(key)) this.#versions.push(name, `${fetched.versions[at]}`);
+      this.#readKeys.add(key);
+    }
     return fetched.values;
   }
 
   /** Throws MemDbError if the guard does not hold. */
-  async #query(guard: readonly Words[], names: readonly Uint8Array[]): Promise<Fetched> {
-    const commands = [...guard, ['memdb.versions', ...names], ...names.map((name) => ['get', name])];
+  async #query(guard: readonly Words[], reads: readonly Read[]): Promise<Fetched> {
+    const names = reads.map(({ name }) => name);
+    const ofReads = reads.map(({ name, command: [verb, ...words] }) => [verb, name, ...words]);
+    const commands = [...guard, ['memdb.versions', ...names], ...ofReads];
     // After a guard only the database's version matters.
     if (this.#versions.length > 2 * ALWAYS_GUARDED_KEYS_MAX)
       commands.push(['memdb.since', `${this.#snapshot ?? 0}`, ...(guard.length === 0 ? names : names.slice(0, 1))]);
@@ -262,6 +325,12 @@ function conflictError(): MemDbError {
   return new MemDbError('aborted', message, { outcome: 'not-applied' });
 }
 
+function readAfterWriteError(name: Uint8Array): MemDbError {
+  return badArgument(
+    `this transaction has changed ${JSON.stringify(textOf(name))}, and the result is known only at its commit. Read the key before you change it. A pop does both, so take several elements in one call.`,
+  );
+}
+
 function endedError(): MemDbError {
-  return badArgument('this transaction has ended; use tx only until its function returns, and await each tx.get.');
+  return badArgument('this transaction has ended; use tx only until its function returns, and await each read.');
 }

@@ -69,7 +69,9 @@ public enum ErrorCode {
   /** The calling thread was interrupted, or the future was cancelled. */
   ABORTED(61, false),
   /** Too many operations wait in the client. */
-  QUEUE_FULL(62, true);
+  QUEUE_FULL(62, true),
+  /** An add of a transaction would pass its bound. No call of this client raises it. */
+  OUT_OF_BOUNDS(63, false);
 
   final int number;
   /** The default. An error that a node sends has its own flag. */

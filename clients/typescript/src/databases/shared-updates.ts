@@ -1,0 +1,223 @@
+import { byteText, type MemDbError, textBytes } from '@memdb/protocol';
+import { checkedKeyBytes } from '../calls/arguments.js';
+import type { Calls } from '../calls/calls.js';
+import type { CasOptions, Key, OperationOptions } from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import { pause } from '../request/retry.js';
+import { bytesOf } from '../request/text.js';
+import type { KeyCalls } from './key-calls.js';
+import { pauseAfterConflicts, TURN_MS_MAX } from './transaction-call.js';
+import { Update, type UpdateRun, type UpdateWork } from './update.js';
+
+/** Like `cas`, but the key keeps the expiry that it has at that moment. */
+export type ReplaceValue = (
+  key: Key,
+  expected: Uint8Array,
+  next: string,
+  options: OperationOptions,
+) => Promise<boolean>;
+
+interface Context {
+  readonly keys: Pick<KeyCalls, 'getBytes' | 'cas'>;
+  readonly replace: ReplaceValue;
+  readonly calls: Calls;
+  readonly ports: ClientPorts;
+}
+
+/** The updates of one key that are in no round. */
+interface Line {
+  readonly name: string;
+  readonly key: Key;
+  waiting: Update[];
+  /** How many may share a round. It shrinks while their value is refused, until the update that causes this is alone. */
+  most: number;
+  /** The rounds in a row that have met a conflict. */
+  conflicts: number;
+  wasSlow: boolean;
+}
+
+/** A run within a round. It got the result of the last one before it that has a result. */
+interface Step {
+  readonly update: Update;
+  readonly run: UpdateRun;
+}
+
+/** A round begins no further function after this time. */
+const ROUND_MS_MAX = 50;
+const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
+  'value-too-large',
+  'frame-too-large',
+  'batch-too-large',
+  'memory-full',
+]);
+
+/**
+ * The updates of one client in one database (docs/design/transactions-and-locks.md#updates). A **round** reads a key, runs the functions
+ * that wait for it one after the other, and stores the last result by one compare-and-set.
+ *
+ * Invariant: **a run counts only once the value that it got is known to have been the key's**.
+ */
+export class SharedUpdates {
+  readonly #context: Context;
+  readonly #lines: Map<string, Line> = new Map();
+
+  constructor(context: Context) {
+    this.#context = context;
+  }
+
+  /** Throws MemDbError for a bad argument. */
+  run<Result>(key: Key, work: UpdateWork<Result>, options: CasOptions | undefined): Promise<Result> {
+    const name = byteText(checkedKeyBytes(key));
+    const update = new Update(this.#context.calls, this.#context.ports, work, options);
+    this.#lineOf(name, typeof key === 'string' ? key : textBytes(name)).waiting.push(update);
+    return update.result as Promise<Result>;
+  }
+
+  #lineOf(name: string, key: Key): Line {
+    let line = this.#lines.get(name);
+    if (line === undefined) {
+      line = { name, key, waiting: [], most: Number.POSITIVE_INFINITY, conflicts: 0, wasSlow: false };
+      this.#lines.set(name, line);
+      void this.#serve(line);
+    }
+    return line;
+  }
+
+  async #serve(line: Line): Promise<void> {
+    const { timers, random } = this.#context.ports;
+    for (;;) {
+      // The callers that were just answered may call again.
+      await new Promise<void>((resolve) => timers.endOfTurn(resolve));
+      const updates = takeRound(line);
+      if (updates.length === 0) break;
+      const hasConflict = await this.#runRound(line, updates);
+      if (hasConflict) await pause(timers, pauseAfterConflicts(line.conflicts++, random), undefined);
+      else line.conflicts = 0;
+    }
+    this.#lines.delete(line.name);
+  }
+
+  /** Returns whether another write has changed the key meanwhile. Never rejects. */
+  async #runRound(line: Line, updates: readonly Update[]): Promise<boolean> {
+    let stored: Uint8Array | undefined;
+    try {
+      stored = await this.#context.keys.getBytes(line.key, { ...this.#limitsOf(updates, 0), consistency: 'quorum' });
+    } catch (thrown) {
+      for (const update of updates) update.finish({ thrown });
+      return false;
+    }
+    const { steps, unrun } = await this.#runFunctions(line, updates, stored);
+    // A call that has ended has said that it had no effect. The later runs build on its result.
+    const ended = steps.findIndex(({ update, run }) => update.isEnded && run.next !== undefined);
+    const outdated = ended < 0 ? [] : steps.splice(ended);
+    const hasConflict = await this.#write(line, stored, steps);
+    line.waiting = [...steps, ...outdated].map(({ update }) => update).concat(unrun, line.waiting);
+    return hasConflict;
+  }
+
+  async #runFunctions(
+    line: Line,
+    updates: readonly Update[],
+    stored: Uint8Array | undefined,
+  ): Promise<{ steps: Step[]; unrun: Update[] }> {
+    const { clock } = this.#context.ports;
+    const endMs = clock.monotonicMs() + ROUND_MS_MAX;
+    const steps: Step[] = [];
+    let [bytes, mayHaveExpired] = [stored, false];
+    for (const [at, update] of updates.entries()) {
+      if (update.isEnded) continue;
+      // An update that keeps the expiry must not get one that has passed.
+      if (at !== 0 && (clock.monotonicMs() >= endMs || (mayHaveExpired && update.lifetime === undefined)))
+        return { steps, unrun: updates.slice(at) };
+      const run = await this.#runOrLeave(line, update, bytes, bytes === stored);
+      if (run !== undefined) steps.push({ update, run });
+      if (run?.next === undefined) continue;
+      bytes = bytesOf(run.next.text);
+      mayHaveExpired = update.lifetime?.expiresAt !== undefined;
+    }
+    return { steps, unrun: [] };
+  }
+
+  /** Undefined if the update has left the round: it has failed on the stored value, or returns to the line when its function does. */
+  #runOrLeave(
+    line: Line,
+    update: Update,
+    bytes: Uint8Array | undefined,
+    isStored: boolean,
+  ): Promise<UpdateRun | undefined> {
+    const { timers } = this.#context.ports;
+    const { lateRun, isSlow } = update;
+    update.lateRun = undefined;
+    const running = lateRun && areEqual(lateRun.given, bytes) ? Promise.resolve(lateRun) : update.run(bytes);
+    return new Promise((resolve) => {
+      let hasLeft = false;
+      const leave = (): void => {
+        hasLeft = true;
+        resolve(undefined);
+      };
+      const timer = isSlow ? timers.start(TURN_MS_MAX, leave) : void timers.endOfTurn(leave);
+      void running.then((run) => {
+        if (timer !== undefined) timers.stop(timer);
+        if (isStored && run.next === undefined) update.finish(run);
+        if (!hasLeft || update.isEnded) return resolve(update.isEnded ? undefined : run);
+        [update.lateRun, update.isSlow] = [run, true];
+        this.#lineOf(line.name, line.key).waiting[isSlow ? 'unshift' : 'push'](update);
+      });
+    });
+  }
+
+  /** Stores the last result, and ends the calls whose fate is known. Returns whether it has met a conflict. */
+  async #write(line: Line, stored: Uint8Array | undefined, steps: readonly Step[]): Promise<boolean> {
+    const { keys, replace, ports } = this.#context;
+    const writers = steps.filter(({ run }) => run.next !== undefined).map(({ update }) => update);
+    const text = steps.findLast(({ run }) => run.next !== undefined)?.run.next?.text;
+    if (text === undefined) return false;
+    const lifetime = writers.findLast((update) => update.lifetime)?.lifetime;
+    // A write that began just before the deadline would needlessly end as `unknown`.
+    const limits = this.#limitsOf(writers, 0.5);
+    for (const update of writers) update.onWriteBegun(limits.timeoutMs, limits.signal !== undefined);
+    let hasConflict = false;
+    try {
+      hasConflict = !(await (lifetime || stored === undefined
+        ? keys.cas(line.key, stored, text, { ...limits, ...lifetime })
+        : replace(line.key, stored, text, limits)));
+      line.most *= 2;
+      for (const { update, run } of steps)
+        if (hasConflict) update.conflicts++;
+        else update.finish(run);
+    } catch (thrown) {
+      const { outcome, code } = thrown as MemDbError;
+      if (outcome === 'not-applied' && REFUSALS_OF_A_VALUE.has(code) && writers.length > 1)
+        line.most = Math.ceil(writers.length / 2);
+      else for (const update of writers) update.finish({ thrown });
+    }
+    for (const update of writers) update.onWriteEnded(ports.clock.monotonicMs());
+    return hasConflict;
+  }
+
+  /** A request has the time of the most patient call, which is at least `share` of its whole. It has the signal of a single call. */
+  #limitsOf(updates: readonly Update[], share: number): OperationOptions & { readonly timeoutMs: number } {
+    const nowMs = this.#context.ports.clock.monotonicMs();
+    const most = updates.reduce(
+      (ms, { endMs, timeoutMs }) => Math.max(ms, Math.min(timeoutMs, endMs - nowMs), share * timeoutMs),
+      1,
+    );
+    const signal = updates.length === 1 ? updates[0]?.signal : undefined;
+    return { timeoutMs: Math.ceil(most), ...(signal && { signal }) };
+  }
+}
+
+/** Slow functions have rounds of their own, in turn with the others, which so never wait for more than one such round. */
+function takeRound(line: Line): Update[] {
+  const open = line.waiting.filter(({ isEnded }) => !isEnded);
+  const isSlow = open.some((update) => update.isSlow !== line.wasSlow) ? !line.wasSlow : line.wasSlow;
+  const taken: Update[] = [];
+  line.waiting = [];
+  line.wasSlow = isSlow;
+  for (const update of open) (update.isSlow === isSlow && taken.length < line.most ? taken : line.waiting).push(update);
+  return taken;
+}
+
+function areEqual(one: Uint8Array | undefined, other: Uint8Array | undefined): boolean {
+  return one === undefined || other === undefined ? one === other : Buffer.compare(one, other) === 0;
+}

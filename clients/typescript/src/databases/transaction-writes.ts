@@ -1,0 +1,98 @@
+import { byteText, MemDbError, type RespValue } from '@memdb/protocol';
+import type { Command } from '../collections/collection-commands.js';
+import { checkedSupport, errorIn } from '../collections/replies.js';
+import type { Value } from '../options.js';
+import { textOf } from '../request/text.js';
+import type { Words } from './root-key.js';
+
+interface Write {
+  readonly name: Uint8Array;
+  readonly command: Command;
+}
+
+/** What a key holds after the writes: bytes, nothing, or what only the node will know. */
+type Written = Uint8Array | null | 'edited';
+
+/** Each write has four arguments: its key, `set`, `px`, `pxat` or `del`, its value, and its expiry. */
+const COMMIT_SCRIPT = `for at = 1, #ARGV, 4 do
+  local key, verb = ARGV[at], ARGV[at + 1]
+  if verb == 'del' then redis.call('del', key)
+  elseif verb == 'set' then redis.call('set', key, ARGV[at + 2])
+  else redis.call('set', key, ARGV[at + 2], verb, ARGV[at + 3]) end
+end
+return 1`;
+
+/** The writes of one run of a transaction. Its methods take keys with one character for each byte. */
+export class TransactionWrites {
+  readonly #writes: Write[] = [];
+  readonly #written: Map<string, Written> = new Map();
+  /** The place of a key's last write among `#writes`, if that replaces the key whole. */
+  readonly #replacements: Map<string, number> = new Map();
+  #hasEdits = false;
+
+  get list(): readonly Write[] {
+    return this.#writes;
+  }
+
+  get keys(): string[] {
+    return [...this.#written.keys()];
+  }
+
+  /** Undefined for a key without a write. */
+  writtenTo(key: string): Written | undefined {
+    return this.#written.get(key);
+  }
+
+  /** A `value` of null deletes the key. */
+  replace(name: Uint8Array, value: Uint8Array | null, expiry: Words): void {
+    const key = byteText(name);
+    const at = this.#replacements.get(key) ?? this.#writes.length;
+    this.#writes[at] = { name, command: value ? ['set', value, ...expiry] : ['del'] };
+    this.#replacements.set(key, at);
+    this.#written.set(key, value);
+  }
+
+  /** Adds a command whose effect depends on what the key holds. */
+  edit(name: Uint8Array, command: Command): void {
+    const key = byteText(name);
+    this.#writes.push({ name, command });
+    this.#replacements.delete(key);
+    this.#written.set(key, 'edited');
+    this.#hasEdits = true;
+  }
+
+  /** All writes are one command, since one that fails takes back only itself. Those without edits need no cluster format 8. */
+  command(): Words {
+    const writes = this.#writes;
+    if (this.#hasEdits)
+      return [
+        'memdb.commit',
+        ...writes.flatMap(({ name, command: [verb, ...words] }): Value[] => [
+          `${words.length + 2}`,
+          verb,
+          name,
+          ...words,
+        ]),
+      ];
+    if (writes.every(({ command }) => command.length === 2))
+      return ['mset', ...writes.flatMap(({ name, command: [, value = ''] }) => [name, value])];
+    const words = writes.flatMap(({ name, command: [, value, verb = 'set', ms = ''] }) =>
+      value === undefined ? [name, 'del', '', ''] : [name, verb, value, ms],
+    );
+    return ['eval', COMMIT_SCRIPT, '0', ...words];
+  }
+
+  /** Throws MemDbError if the node has refused the command. The error names the key of the write that has failed. */
+  check(reply: RespValue): void {
+    const text = typeof reply === 'object' && reply !== null && 'error' in reply ? reply.error : undefined;
+    if (text === undefined) return;
+    checkedSupport(reply, 'Collections and add in a transaction', 8);
+    const [, reason = text, index] = /^(.*) \(write (\d+)\)$/s.exec(text) ?? [];
+    const error = errorIn({ error: reason }) as MemDbError;
+    const name = this.#writes[Number(index)]?.name;
+    if (name === undefined) throw error;
+    const key = textOf(name);
+    const message = `The transaction has written nothing, because of ${JSON.stringify(key)}. ${error.message}`;
+    throw Object.assign(new MemDbError(error.code, message, error), { key });
+  }
+}

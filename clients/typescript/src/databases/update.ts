@@ -1,0 +1,120 @@
+import { AsyncResource } from 'node:async_hooks';
+import { MemDbError } from '@memdb/protocol';
+import type { Calls } from '../calls/calls.js';
+import { expiryOf } from '../calls/settings.js';
+import { Alarm } from '../connection/alarm.js';
+import type { CasOptions } from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import { onAbort } from '../request/on-abort.js';
+import { runCallback } from '../request/tracing.js';
+import type { Encoded } from './json-codec.js';
+import { unfinishedError } from './transaction-call.js';
+
+/** Runs the function of an update on a key's bytes. */
+export type UpdateWork<Result> = (bytes: Uint8Array | undefined) => Promise<Encoded<Result>>;
+type Lifetime = Pick<CasOptions, 'ttlMs' | 'expiresAt'>;
+
+/** One run of a function: the bytes that it got, and what it has returned or else thrown. */
+export interface UpdateRun {
+  readonly given: Uint8Array | undefined;
+  readonly next?: Encoded<unknown>;
+  readonly thrown?: unknown;
+}
+
+/** One call of `update`. It ends by itself at its deadline, or when its signal fires. */
+export class Update {
+  readonly result: Promise<unknown>;
+  readonly timeoutMs: number;
+  readonly endMs: number;
+  readonly signal: AbortSignal | undefined;
+  /** Undefined keeps the key's expiry. */
+  readonly lifetime: Lifetime | undefined;
+  /** Whether its function has waited for something. */
+  isSlow = false;
+  /** A run that has ended after its round. It counts if the key still has the bytes that it got. */
+  lateRun: UpdateRun | undefined;
+  conflicts = 0;
+  isEnded = false;
+  readonly #work: UpdateWork<unknown>;
+  /** The function runs in the asynchronous context of its own caller, whoever has begun the round. */
+  readonly #scope: AsyncResource = new AsyncResource('MemDbUpdate');
+  readonly #deadline: Alarm;
+  readonly #stopListening: () => void;
+  #resolve!: (result: unknown) => void;
+  #reject!: (error: unknown) => void;
+  #state: 'waiting' | 'running' | 'writing' | 'writing-alone' = 'waiting';
+
+  /** Throws MemDbError for invalid options, and for a signal that has fired. */
+  constructor(calls: Calls, ports: ClientPorts, work: UpdateWork<unknown>, options: CasOptions | undefined) {
+    this.timeoutMs = calls.timeoutOf(options);
+    calls.ignored.warnOfAll(options);
+    this.endMs = ports.clock.monotonicMs() + this.timeoutMs;
+    this.signal = options?.signal;
+    const { ttlMs, expiresAtMs } = expiryOf(options);
+    this.lifetime = ttlMs !== 0 ? { ttlMs } : expiresAtMs === 0 ? undefined : { expiresAt: new Date(expiresAtMs) };
+    if (this.signal?.aborted === true) throw this.#unfinishedError();
+    this.#work = work;
+    this.result = new Promise((resolve, reject) => {
+      [this.#resolve, this.#reject] = [resolve, reject];
+    });
+    this.#deadline = new Alarm(ports.timers);
+    this.#deadline.start(this.timeoutMs, this.#giveUp);
+    this.#stopListening = onAbort(this.signal, this.#giveUp);
+  }
+
+  /** Never rejects. */
+  async run(given: Uint8Array | undefined): Promise<UpdateRun> {
+    this.#state = 'running';
+    try {
+      return { given, next: await this.#scope.runInAsyncScope(() => runCallback(() => this.#work(given))) };
+    } catch (thrown) {
+      return { given, thrown };
+    } finally {
+      this.#state = 'waiting';
+    }
+  }
+
+  /**
+   * A write with its result is sent, and has `limitMs`. The call waits for that, but for no more than its own time once again. If the
+   * write `hasSignal`, it ends the call itself, with an operation id.
+   */
+  onWriteBegun(limitMs: number, hasSignal: boolean): void {
+    this.#state = hasSignal ? 'writing-alone' : 'writing';
+    if (limitMs > this.timeoutMs) this.#deadline.start(this.timeoutMs, this.#giveUp);
+    else this.#deadline.stop();
+  }
+
+  /** Unless the call has ended, that write has had no effect. */
+  onWriteEnded(nowMs: number): void {
+    this.#state = 'waiting';
+    if (this.isEnded) return;
+    if (nowMs >= this.endMs || this.signal?.aborted === true) this.#giveUp();
+    else this.#deadline.start(this.endMs - nowMs, this.#giveUp);
+  }
+
+  finish({ next, thrown }: Omit<UpdateRun, 'given'>): void {
+    this.isEnded = true;
+    this.#deadline.stop();
+    this.#stopListening();
+    if (next === undefined) this.#reject(thrown);
+    else this.#resolve(next.value);
+  }
+
+  readonly #giveUp = (): void => {
+    if (this.#state !== 'writing-alone') this.finish({ thrown: this.#unfinishedError() });
+  };
+
+  #unfinishedError(): MemDbError {
+    const { timeoutMs, signal, conflicts } = this;
+    if (this.#state !== 'writing') {
+      const waits = this.#state === 'waiting' && conflicts === 0;
+      const reason = waits ? 'a read, or the earlier updates of its key, took too long' : undefined;
+      return unfinishedError('update', { timeoutMs, signal, conflicts }, reason);
+    }
+    const [code, what] = signal?.aborted
+      ? (['aborted', 'was aborted'] as const)
+      : (['timeout', `passed ${timeoutMs} ms (timeoutMs)`] as const);
+    const message = `The update ${what} while its write was under way. It may have been applied.`;
+    return new MemDbError(code, message, { outcome: 'unknown', cause: signal?.reason });
+  }
+}

@@ -1,0 +1,66 @@
+import { FORMAT_COMMITS } from '../../../model/cluster-format.js';
+import { type Arguments, integerOf, numberOf } from '../core/arguments.js';
+import { type Call, type Command, commandsOf, NO_KEYS } from '../core/command.js';
+import { checkArity, keysOf } from '../core/command-facts.js';
+import type { KeySpace } from '../core/key-space.js';
+import { OK, RedisError, type Reply } from '../core/reply.js';
+import { checkInteger, sumOf } from '../strings/numbers.js';
+
+const { write } = commandsOf('internal', FORMAT_COMMITS);
+
+/** The writes that a commit may have. Each needs no right but to write its keys. */
+const WRITES: ReadonlySet<string> = new Set(
+  [
+    'set del memdb.add pexpire pexpireat persist',
+    'hset hsetnx hincrby hdel sadd srem',
+    'zadd zincrby zrem zremrangebyscore zpopmin zpopmax',
+    'lpush rpush lpop rpop lset ltrim lrem',
+  ].flatMap((names) => names.split(' ')),
+);
+
+/** `memdb.add key amount min max`: like INCRBY, but a sum beyond a bound is an error. */
+function add(keys: KeySpace, [name, amount, min, max]: Arguments): Reply {
+  checkInteger(amount);
+  const stored = keys.string(name) ?? '0';
+  const sum = sumOf(stored, amount, 1);
+  const passed = sum < integerOf(min) ? `below min ${min}` : sum > integerOf(max) && `above max ${max}`;
+  if (passed) throw new RedisError(`BOUNDS The number is ${stored}, and adding ${amount} would leave it ${passed}.`);
+  keys.setString(name, `${sum}`, 'keep');
+  return sum;
+}
+
+/** The commands with which the client commits a transaction (docs/design/transactions-and-locks.md#transactions). */
+export function commitCommands(find: (name: string) => Command | undefined): Command[] {
+  /** Each write follows the number of its words. Throws RedisError. */
+  const callsOf = (words: Arguments): Call[] => {
+    const calls: Call[] = [];
+    for (let at = 0; at < words.length; ) {
+      const [name = '', end] = [words[at + 1], at + 1 + numberOf(words[at])];
+      const command = WRITES.has(name) ? find(name) : undefined;
+      if (command === undefined || end > words.length || end <= at + 2)
+        throw new RedisError(`ERR write ${calls.length} of the commit is malformed`);
+      const args = words.slice(at + 2, end);
+      checkArity(command, args);
+      calls.push({ command, args });
+      at = end;
+    }
+    return calls;
+  };
+  /** A command that throws is taken back, here with all its writes. */
+  const commit = (keys: KeySpace, words: Arguments): Reply => {
+    for (const [index, { command, args }] of callsOf(words).entries()) {
+      const reply = keys.call(command, args);
+      if (reply instanceof RedisError) throw new RedisError(`${reply.message} (write ${index})`);
+    }
+    return OK;
+  };
+  return [
+    write('memdb.add', 5, add, { event: 'incrby' }),
+    write('memdb.commit', -4, commit, {
+      keys: NO_KEYS,
+      usedKeys: (words, selected) => ({
+        written: callsOf(words).flatMap(({ command, args }) => keysOf(command, args, selected)),
+      }),
+    }),
+  ];
+}

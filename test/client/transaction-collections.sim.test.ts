@@ -1,0 +1,218 @@
+import type { Database, MemDbError, Transaction } from '@memdb/client';
+import test from 'ava';
+import { all, clientOn, commandIn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+
+type Handles = Pick<Database | Transaction, 'hash' | 'setOf' | 'sortedSet' | 'list'>;
+
+async function fill(shop: Database): Promise<void> {
+  await shop.deleteMany('hszl'.split(''));
+  await shop.hash('h').setMany([
+    ['a', '1'],
+    ['b', '2'],
+  ]);
+  await shop.setOf('s').add('a');
+  await shop.sortedSet('z').addMany([
+    ['a', 1],
+    ['b', 2],
+    ['c', 3],
+  ]);
+  await shop.list('l').pushLast(['a', 'b', 'c']);
+  await shop.list('l').expire({ expiresAt: new Date('2030-01-01Z') });
+}
+
+const contentsOf = (handles: Handles): Promise<unknown[]> =>
+  Promise.all([
+    handles.hash('h').getAll(),
+    handles.setOf('s').getAll(),
+    handles.sortedSet('z').range(0, -1),
+    handles.list('l').range(0, -1),
+    handles.list('l').expiresAt(),
+  ]);
+
+const READS: readonly ((handles: Handles) => Promise<unknown>)[] = [
+  contentsOf,
+  (on) => Promise.all([on.hash('h').get('a'), on.hash('h').getMany(['b', 'x']), on.hash('h').size()]),
+  (on) => Promise.all([on.setOf('s').contains('a'), on.sortedSet('z').rank('b'), on.list('l').asBytes().get(0)]),
+  async (on) => [await all(on.hash('h').scan()), await all(on.list('l').scan())],
+  ...['s', 'none'].flatMap((key) => [(on: Handles) => on.setOf(key).pop(), (on: Handles) => on.setOf(key).popMany(2)]),
+  ...['z', 'none'].flatMap((key) => [
+    (on: Handles) => on.sortedSet(key).popMin(),
+    (on: Handles) => on.sortedSet(key).popMax(),
+  ]),
+  ...['l', 'none'].flatMap((key) => [
+    (on: Handles) => on.list(key).popFirst(),
+    (on: Handles) => on.list(key).asBytes().popLast(),
+  ]),
+  ...[0, 2, 5].flatMap((count) => [
+    (on: Handles) => on.list('l').popFirstMany(count),
+    (on: Handles) => on.list('l').popLastMany(count),
+  ]),
+];
+
+const WRITES: readonly ((handles: Handles) => unknown[])[] = [
+  (on) => [on.hash('h').set('c', '3'), on.hash('h').increment('c', 2n), on.hash('h').delete('a')],
+  (on) => [
+    on.hash('h').setIfAbsent('a', 'x'),
+    on
+      .hash('h')
+      .asBytes()
+      .setMany([['b', 'x']]),
+    on.setOf('s').clear(),
+  ],
+  (on) => [on.setOf('s').add(['b', 'c']), on.setOf('s').delete('a'), on.setOf('s').add([]), on.list('l').persist()],
+  (on) => [on.sortedSet('z').add('d', 0), on.sortedSet('z').increment('a', 9), on.sortedSet('z').deleteByScore(2, 2)],
+  (on) => [on.sortedSet('z').addMany([['e', 5]]), on.sortedSet('z').delete('c'), on.hash('h').expire({ ttlMs: 9000 })],
+  (on) => [on.list('l').pushFirst('x'), on.list('l').pushLast([]), on.list('l').set(1, 'y'), on.list('l').delete('b')],
+  (on) => [
+    on.list('l').pushLast(['x', 'y']),
+    on.list('l').trim(1, 3),
+    on.list('l').expire({ expiresAt: new Date('2031-01-01Z') }),
+  ],
+];
+
+test('each call on a collection does in a transaction what it does outside', (t) =>
+  withClient({}, async (db) => {
+    const shop = db.database(16);
+    const after = async (call: () => Promise<unknown>): Promise<unknown[]> => {
+      await fill(shop);
+      return [await call(), await contentsOf(shop)];
+    };
+    for (const read of READS)
+      t.deepEqual(await after(() => shop.transaction(read)), await after(() => read(shop)), `${read}`);
+    for (const write of WRITES)
+      t.deepEqual(
+        await after(() => shop.transaction((tx) => void write(tx))),
+        await after(async () => void (await Promise.all(write(shop)))),
+        `${write}`,
+      );
+  }));
+
+test('a transaction runs again if a collection that it has read, or popped from, has changed', (t) =>
+  withClient({}, async (db) => {
+    const shop = db.database(16);
+    await fill(shop);
+    let runs = 0;
+    const taken = await shop.transaction(async (tx) => {
+      const [cart, job] = await Promise.all([tx.hash('h').getAll(), tx.list('l').popFirst()]);
+      if (++runs === 1) await shop.hash('h').set('c', '3');
+      if (runs === 2) await shop.list('l').pushFirst('first');
+      tx.hash('h').clear();
+      return [cart.size, job, runs];
+    });
+    t.deepEqual([taken, await shop.contains('h'), await shop.list('l').size()], [[3, 'first', 3], false, 3]);
+  }));
+
+test('a transaction writes nothing if one of its writes is refused, and says which', (t) =>
+  withClient({ valueBytesMax: 4096 }, async (db) => {
+    const shop = db.database(16);
+    await fill(shop);
+    await shop.setMany([
+      ['left', '1'],
+      ['text', 'x'],
+    ]);
+    const before = await contentsOf(shop);
+    const after = (rest: (tx: Transaction) => unknown): Promise<unknown> =>
+      shop.transaction((tx) => {
+        tx.hash('h').clear();
+        tx.add('left', -1, { min: 0 });
+        tx.set('order', 'x');
+        tx.list('l').pushLast('job');
+        return rest(tx);
+      });
+    await t.throwsAsync(
+      after((tx) => tx.add('left', -1n, { min: 0 })),
+      {
+        code: 'out-of-bounds',
+        message: /"left".* is 0, and adding -1 would leave it below min 0/,
+      },
+    );
+    t.like(await after((tx) => tx.add('none', 3, { max: 2 })).catch((error) => error), {
+      code: 'out-of-bounds',
+      outcome: 'not-applied',
+      key: 'none',
+    });
+    const refusals: readonly (readonly [(tx: Transaction) => unknown, RegExp])[] = [
+      [(tx) => tx.setOf('z').add('x'), /^wrong-type not-applied.*"z"/],
+      [(tx) => tx.add('z', 1), /^wrong-type/],
+      [(tx) => tx.add('text', 1), /^no-number/],
+      [(tx) => [1n, 2n ** 63n - 1n].map((amount) => tx.add('left', amount)), /^counter-overflow/],
+      [(tx) => tx.list('l').set(9, 'x'), /^bad-request.*no element/],
+      [(tx) => tx.list('l').pushLast('x'.repeat(4097)), /^value-too-large/],
+      [(tx) => tx.add('left', 0.5), /^bad-request.*whole number/],
+      [(tx) => tx.add('left', 1, { minimum: 0 } as never), /^bad-request.*no option minimum/],
+      [(tx) => tx.sortedSet('z').add('x', Number.NaN), /^bad-request.*NaN/],
+      [(tx) => tx.hash('h').set('a', 5 as never), /^bad-request.*not number/],
+      [(tx) => tx.hash('h').set('a', 'b', { ttlMs: 5 } as never), /^bad-request.*expires as a whole/],
+      [(tx) => tx.hash('h').size(), /^bad-request.*has changed "h".*Read the key before/],
+      [(tx) => tx.get('left'), /^bad-request.*has changed "left"/],
+      [(tx) => Promise.allSettled([1, 2].map(() => tx.sortedSet('z').popMin())), /^bad-request.*has changed "z"/],
+      [(tx) => void tx.setOf('s').pop(), /^bad-request.*await each/],
+    ];
+    for (const [rest, expected] of refusals) t.regex(await failureOf(after(rest)), expected);
+    t.deepEqual([await contentsOf(shop), await shop.get('left'), await shop.get('order')], [before, '1', undefined]);
+    const leaked = await shop.transaction((tx) => tx.list('l'));
+    t.throws(() => leaked.pushLast('x'), { message: /has ended/ });
+  }));
+
+test('a commit has only writes of keys, whole', (t) =>
+  withClient({}, async (db) => {
+    for (const words of [
+      '1 flushdb x',
+      '3 rename a b',
+      '9 set a b',
+      '-1 set a',
+      '0 del a',
+      '3 set a b 2',
+      '2 set a',
+      'x del a',
+    ])
+      t.regex(await commandIn(db, 16, 'memdb.commit', ...words.split(' ')), /^-ERR/, words);
+    t.false(await db.database(16).contains('a'));
+  }));
+
+test('buyers who add to one number and one list neither conflict nor take turns, although the proposer dies', (t) =>
+  withClient({}, async (db, cluster) => {
+    const shop = db.database(16);
+    await shop.set('left', '100', { ttlMs: 60_000 });
+    const proposer = await proposerOf(db, cluster, 16);
+    let runs = 0;
+    const sales = Array.from({ length: 300 }, (_, buyer) =>
+      shop
+        .transaction((tx) => {
+          runs++;
+          tx.add('left', -1, { min: 0 });
+          tx.list('jobs').pushLast(`${buyer}`);
+        })
+        .then(
+          () => `${buyer}`,
+          ({ code }) => code,
+        ),
+    );
+    cluster.world.at(cluster.world.nowMs + 1, () => cluster.crash(proposer));
+    await pass(cluster, 0.01);
+    t.is(db.stats.inProgress, 128);
+    const buyers = (await Promise.all(sales)).filter((fate) => fate !== 'out-of-bounds');
+    t.deepEqual((await shop.list('jobs').range(0, -1)).sort(), buyers.sort());
+    const { value, expiresAt } = await shop.getVersion('left');
+    t.deepEqual([buyers.length, runs, value, expiresAt !== undefined], [100, 300, '0', true]);
+  }));
+
+for (const left of [0, 1])
+  test(`resolve settles a commit without an answer, of which ${left} were left`, (t) =>
+    withClient({}, async (db, cluster) => {
+      await db.database(16).set('left', `${left}`);
+      const deaf = await clientOn(cluster, 'deaf');
+      cutOff(cluster, 'deaf', true);
+      const sale = deaf.database(16).transaction((tx) => tx.add('left', -1, { min: 0 }));
+      const { operationId = '' } = (await sale.catch((error) => error)) as MemDbError;
+      t.is(await db.resolve(operationId), left === 1 ? 'applied' : 'not-applied');
+    }));
+
+test('below cluster format 8 a transaction has its released calls, and refuses the others whole', (t) =>
+  withClient({ formats: new Map([['n1', 7]]) }, async (db) => {
+    const shop = db.database(16);
+    await shop.transaction(async (tx) => tx.set('a', `${await tx.hash('h').size()}`, { ttlMs: 9000 }));
+    const refused = shop.transaction((tx) => [tx.delete('a'), tx.add('left', 1)]);
+    t.regex(await failureOf(refused), /^not-supported not-applied.*cluster format 8/);
+    t.is(await shop.get('a'), '0');
+  }));
