@@ -1,9 +1,10 @@
 import type { SharedKey } from '@memdb/clustermanager';
 import { matchKey } from '@memdb/clustermanager/parts/auth/match-key.js';
 import { RateLimit } from '@memdb/clustermanager/parts/auth/rate-limit.js';
-import { Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
+import { Tokens, tokenSourcesOf } from '@memdb/clustermanager/parts/auth/tokens.js';
 import test from 'ava';
 import fc from 'fast-check';
+import { managerApp } from '../harness/support/manager-app.js';
 
 const keys = [
   { id: 'ops', secret: new Uint8Array(32).fill(7) },
@@ -82,4 +83,20 @@ test('the login rate limit tracks a bounded number of addresses and evicts the l
   limit.recordFailure('c', 2);
   t.true(limit.waitMs('a', 2) > 0);
   t.is(limit.waitMs('b', 2), 0);
+});
+
+test('a secret that is newer than the last poll logs in, and only wrong keys count against the limit', async (t) => {
+  const app = managerApp({});
+  const { options, tokens, watcher } = app.context;
+  let clientKeys: SharedKey[] = [];
+  Object.assign(options, { applications: {} });
+  Object.assign(watcher, { refresh: async () => tokens.replace(tokenSourcesOf({ ...options, clientKeys })) });
+  const logIn = async (fill: number): Promise<number> =>
+    (await app.call('POST', '/login', { clientKey: Buffer.alloc(32, fill).toString('base64url') })).status;
+  for (let fill = 20; fill < 30; fill++) {
+    clientKeys = [{ id: `shop.${fill}`, secret: new Uint8Array(32).fill(fill) }];
+    t.is(await logIn(fill), 200);
+  }
+  const guesses = await Promise.all([1, 2, 3, 4, 5, 6, 7].map(logIn));
+  t.deepEqual(guesses.sort(), [401, 401, 401, 401, 401, 429, 429]);
 });

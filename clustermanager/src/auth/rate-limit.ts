@@ -38,6 +38,12 @@ export class RateLimit {
     this.#buckets.delete(oldest);
   }
 
+  /** Takes back a failure that has turned out to be none. */
+  forgive(source: string): void {
+    const bucket = this.#buckets.get(source);
+    if (bucket !== undefined) this.#buckets.set(source, { ...bucket, tokens: bucket.tokens + 1 });
+  }
+
   #availableTokens(source: string, nowMs: number): number {
     const { burst, refillMs } = this.#options;
     const bucket = this.#buckets.get(source);

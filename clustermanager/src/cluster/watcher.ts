@@ -91,6 +91,12 @@ export class Watcher {
     return this.#currentPoll;
   }
 
+  /** Resolves after a poll that has begun after this call. */
+  async refresh(): Promise<void> {
+    await this.#currentPoll;
+    await this.poll();
+  }
+
   async #pollLoop(): Promise<void> {
     const { world } = this.#options;
     const startedMs = world.monotonicMs();

@@ -102,6 +102,7 @@ export function managerApp(
     node: (name: string) => nodes.find(({ number, id }) => String(number) === name || id === name),
     topology: undefined,
     rates: new Rates(),
+    refresh: async () => {},
   };
   const link = { open: client as Client, client: client as Client, lastError: 'none', hasKey: true };
   const stop = new AbortController();

@@ -29,7 +29,7 @@ const loginRoute = route({
  * Registers the login route. Failed logins are rate-limited per address and globally. The global limit refills fast, so
  * that an attacker delays other users only briefly.
  */
-export function registerLogin(api: Api, { options, world, tokens, audit }: ManagerContext): void {
+export function registerLogin(api: Api, { options, world, tokens, audit, watcher }: ManagerContext): void {
   const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };
   const perAddress = new RateLimit(limits);
@@ -37,7 +37,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: Manag
   const failures = telemetry.counter('manager_login_failures_total', 'Logins with a wrong key.');
   const limited = telemetry.counter('manager_logins_limited_total', 'Logins refused because too many had failed.');
 
-  api.openapi(loginRoute, (context) => {
+  api.openapi(loginRoute, async (context) => {
     const address = context.env?.incoming?.socket.remoteAddress ?? '';
     const nowMs = world.monotonicMs();
     const waitMs = Math.max(perAddress.waitMs(address, nowMs), together.waitMs('', nowMs));
@@ -54,11 +54,23 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: Manag
     // A person at the dashboard has one field for a key of either role.
     const isViewer = asked === 'admin' && matchKey(typed, tokens.keys('viewer')) !== undefined;
     const role: TokenRole = isViewer ? 'viewer' : asked;
-    const keyId = matchKey(typed, tokens.keys(role));
+    let keyId = matchKey(typed, tokens.keys(role));
     if (keyId === undefined) {
-      failures.value++;
+      // It counts at once, or any number of guesses could be under way together.
       perAddress.recordFailure(address, nowMs);
       together.recordFailure('', nowMs);
+    }
+    if (keyId === undefined && role === 'client' && options.applications !== undefined) {
+      // An application may have got this secret since the last poll.
+      await watcher.refresh();
+      keyId = matchKey(typed, tokens.keys(role));
+      if (keyId !== undefined) {
+        perAddress.forgive(address);
+        together.forgive('');
+      }
+    }
+    if (keyId === undefined) {
+      failures.value++;
       audit.note({ name: 'somebody', address }, 'login', 'wrong-key');
       throw new ApiError(
         401,
