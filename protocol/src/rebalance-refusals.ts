@@ -1,6 +1,7 @@
 import type { ApplicationsReport } from './applications.js';
 import type { AtomicDatabaseReport } from './atomic-databases.js';
 import { capabilitiesOf } from './capabilities.js';
+import type { WireRequest } from './change-request.js';
 import type { LimitReport } from './health.js';
 import { formatOf, type WireTopology } from './topology.js';
 
@@ -17,6 +18,8 @@ interface RoomReport {
   readonly limits: readonly LimitReport[];
   readonly atomicDatabases?: readonly AtomicDatabaseReport[] | undefined;
   readonly applications?: ApplicationsReport | undefined;
+  /** The requests that are queued at the node. */
+  readonly waiting?: readonly WireRequest[] | undefined;
 }
 
 /** By node number; undefined for a node that does not answer. */

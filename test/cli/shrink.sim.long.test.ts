@@ -1,5 +1,6 @@
 import test from 'ava';
 import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
+import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
 import { running } from './simulated-cli.js';
 
 test('memdb shrink lets the last pods leave in one reconfiguration, and can be repeated', async (t) => {
@@ -72,9 +73,20 @@ test('memdb shrink refuses if the data would not fit into the pods that stay', a
   for (let key = 0; key < 280; key++) t.is(session.set('n1', `large-${key}`, 'x'.repeat(8000)).error, undefined);
   const { code, text } = await memdb('shrink', '3', '--yes');
   t.is(code, 1);
-  t.regex(text, /the data needs .* first raise their memory limit/);
+  t.regex(text, /would need about \d+ % of storage.max_memory/);
   t.is(cluster.members.length, 6);
   t.is((await memdb('shrink', '5', '--yes')).code, 0);
+});
+
+test('leave and shrink count a leave that is under way', async (t) => {
+  const sizes = { memoryBytesMax: 2 ** 22, segmentBytes: 2 ** 18, valueBytesMax: 2 ** 14 };
+  const { session, memdb } = running({ nodes: 4, replicationFactor: 1, ...sizes });
+  for (let key = 0; key < 620; key++) t.is(session.set('n1', `large-${key}`, 'x'.repeat(8000)).error, undefined);
+  const leave = (name: string) => memdb('leave', `${name}:${SIM_PORT}`, '--yes', '--no-wait');
+  t.is((await leave('n4')).code, 0);
+  t.regex((await memdb('shrink', '1', '--yes')).text, /need about 1[12]\d % .* counts the changes that are under way/);
+  t.is((await leave('n3')).code, 0);
+  t.regex((await leave('n2')).text, /nothing was changed, because node \d would need about 1[12]\d %/);
 });
 
 test('memdb status --check exits with 1 unless the cluster is healthy, and without the flag the code stays', async (t) => {

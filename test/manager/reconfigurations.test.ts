@@ -5,6 +5,7 @@ import { isReplicaOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { withEvennessNoted } from '../../src/cluster/epochs/even-applications.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
+import { beginReconfiguration } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { roomRefusalOfRequest } from '../../src/provisioning/reconfiguration-room.js';
 import { type ManagerApp, managerApp } from '../harness/support/manager-app.js';
 import { testUuid } from '../harness/support/test-keys.js';
@@ -22,8 +23,8 @@ function founded(replicationFactor: number, format = 7): WireTopology {
   return composeFirstEpoch(new Uint8Array(16), records, { partitions: 64, replicationFactor }, 5, format);
 }
 
-/** Its nodes use 700 of their 1000 bytes, and each application has 340. */
-function managerOf(topology: WireTopology, asked: object[] = []): ManagerApp {
+/** Its nodes use so many of their 1000 bytes, and each application has 340. */
+function managerOf(topology: WireTopology, asked: object[] = [], used = 700): ManagerApp {
   const { applications, ...ofClients } = topology;
   const app = managerApp({
     admin: { topology: async () => ofClients, change: async (one: object) => asked.push(one) },
@@ -35,9 +36,9 @@ function managerOf(topology: WireTopology, asked: object[] = []): ManagerApp {
     const atomicDatabases = applications?.all
       .filter(({ first }) => isReplicaOf(topology, node.number, partitionOfDatabase(topology, first)))
       .map(({ first }) => ({ database: first, keys: 1, bytes: 340, version: 1 }));
-    const limits = [{ name: 'max_memory', unit: 'bytes', used: 700, max: 1000 }];
+    const limits = [{ name: 'max_memory', unit: 'bytes', used, max: 1000 }];
     Object.assign(node, {
-      status: { storage: { keys: 1, accountedBytes: 700 }, limits, applications, atomicDatabases },
+      status: { storage: { keys: 1, accountedBytes: used }, limits, applications, atomicDatabases },
     });
   }
   return app;
@@ -64,6 +65,30 @@ test('the manager refuses a leave, removal or rebalance that would fill a node, 
     t.deepEqual([(await app.call(method, `${path}?skipSizeCheck=true`)).status, asked.length], [200, 1]);
   }
   t.is((await managerOf(founded(3)).call('POST', '/nodes/3/leave')).status, 200);
+});
+
+test('a leave that fits alone is refused beside one that is queued or pending, also if both come at once', async (t) => {
+  const asked: object[] = [];
+  const app = managerOf(founded(1), asked, 400);
+  // The queue shows only in a new poll.
+  Object.assign(app.context.watcher, {
+    refresh: async () => Object.assign(app.context.watcher.nodes[0].status ?? {}, { waiting: [...asked] }),
+  });
+  const replies = await Promise.all([2, 3].map((node) => app.call('POST', `/nodes/${node}/leave`)));
+  t.deepEqual([replies.map(({ status }) => status), asked], [[200, 409], [{ kind: 'leave', node: 2 }]]);
+  t.regex(await replies[1].text(), /node 1 would need about 1[12]\d % .* counts the changes that are under way/);
+  const pending = beginReconfiguration(founded(1), [{ kind: 'leave', node: 2 }]);
+  const statusOf = async (node: number, used: number): Promise<number> =>
+    (await managerOf(pending, [], used).call('POST', `/nodes/${node}/leave`)).status;
+  t.deepEqual([await statusOf(3, 400), await statusOf(3, 280), await statusOf(2, 700)], [409, 200, 200]);
+});
+
+test('a leave is refused if a node that would get its data does not answer', async (t) => {
+  const app = managerOf(founded(1), [], 100);
+  Object.assign(app.context.watcher.nodes[0], { state: 'unreachable' });
+  const refused = await app.call('POST', '/nodes/3/leave');
+  t.regex(await refused.text(), /not known whether the data would fit: node 1 would get data, and does not answer/);
+  t.is((await app.call('POST', '/nodes/3/leave?skipSizeCheck=true')).status, 200);
 });
 
 test('the ring says what a rebalance would mend', async (t) => {

@@ -1,4 +1,4 @@
-import type { ApplicationsReport, LagReport } from '@memdb/protocol';
+import type { ApplicationsReport, LagReport, WireRequest } from '@memdb/protocol';
 import { z } from 'zod';
 import { databaseFields } from '../requests/database-schemas.js';
 
@@ -75,6 +75,7 @@ export const statusSchema = z.looseObject({
   databases: z.array(z.object({ ...databaseFields, version: z.number() })).optional(),
   limits: z.array(limitSchema).optional(),
   transfer: z.looseObject({ partitions: z.number(), filled: z.number(), bytesTaken: z.number() }).optional(),
+  waiting: z.custom<readonly WireRequest[]>().optional(),
   lastLsn: z.number(),
   durableLsn: z.number(),
   connections: z.number(),

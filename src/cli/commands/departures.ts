@@ -1,20 +1,14 @@
 import type { ClusterTopology, NodeDescription } from '@memdb/client';
 import type { Command } from 'commander';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
-import { type Peak, peakOfRequests } from '../../provisioning/reconfiguration-room.js';
+import { forecastRoom } from '../../provisioning/reconfiguration-room.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import {
-  fetchNodeReports,
-  findNode,
-  NODE_ARGUMENT_HELP,
-  type NodeReports,
-  nodesOfSameServer,
-} from '../cluster/nodes.js';
+import { fetchNodeReports, findNode, NODE_ARGUMENT_HELP, nodesOfSameServer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { LossOptions } from '../reconfiguration/loss-plan.js';
 import { addLossOptions, planLoss } from '../reconfiguration/loss-plan.js';
 import { surveyLoss } from '../reconfiguration/loss-survey.js';
-import { addRoomOption, peakPreview, type RoomOptions, requireRoom } from '../reconfiguration/room-check.js';
+import { addRoomOption, peakPreview, type RoomOptions, requireRoomFor } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -43,10 +37,11 @@ export function registerLeaveCommand(program: Command, context: CliContext): voi
         }
         const server = nodesOfSameServer(topology, number);
         const going = server[0] === number ? server : [number];
-        requireRoom(peakOfRequests(topology, [{ kind: 'leave', node: number }], reports), options, 'leave');
+        const request = { kind: 'leave', node: number } as const;
         const others = going.length > 1 ? `, with all ${going.length} processes of its server` : '';
         return {
-          request: { kind: 'leave', node: number },
+          request,
+          check: () => requireRoomFor(client, [request], options),
           question: `Let node ${number} (${address}) hand over what it has, and exit${others}?`,
           isDone: (topology) => going.every((node) => hasNodeLeftTopology(topology, node)),
           leaves: address,
@@ -81,12 +76,8 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
       const nodes = [...new Map(named.map((node) => [node.number, node])).values()];
       const siblings = nodes.flatMap(({ number }) => nodesOfSameServer(topology, number));
       const removals = nodes.map(({ number }) => ({ kind: 'remove', node: number }) as const);
-      const peakOfOrdinary = (reports: NodeReports): Peak | undefined => peakOfRequests(topology, removals, reports);
-      const planOrdinary = (reports: NodeReports): ReconfigurationPlan => {
-        requireRoom(peakOfOrdinary(reports), options, 'remove');
-        return planRemoval(nodes);
-      };
-      if (acceptLoss !== true) return planOrdinary(await fetchNodeReports(client, topology));
+      const ordinary = { ...planRemoval(nodes), check: () => requireRoomFor(client, removals, options) };
+      if (acceptLoss !== true) return ordinary;
       const survey = await surveyLoss(client, topology, {
         isLost: ({ number }, answers) =>
           nodes.some((node) => node.number === number) || (!answers && siblings.includes(number)),
@@ -94,8 +85,8 @@ export function registerRemoveCommand(program: Command, context: CliContext): vo
       });
       const isOrdinary = survey.hasMajority && survey.stranded.length === 0;
       if (!isOrdinary) return planLoss(context, client, survey, options);
-      if (dryRun !== true) return planOrdinary(survey.reports);
-      const peak = peakOfOrdinary(survey.reports) ?? null;
+      if (dryRun !== true) return ordinary;
+      const peak = forecastRoom(topology, removals, survey.reports).peak ?? null;
       context.report.result(
         { dryRun, partitionsAtRisk: [], emptyPartitions: [], peak },
         `Every partition keeps enough replicas, so this is an ordinary removal. ${peak === null ? '' : `${peakPreview(peak)} `}Nothing was changed.\n`,

@@ -1,11 +1,9 @@
 import type { ClusterTopology } from '@memdb/client';
 import { hasUnevenApplications, isBalanced, isTakenUp, placementOf } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { peakOfRequests } from '../../provisioning/reconfiguration-room.js';
-import { fetchNodeReports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { fetchPreview, previewText } from '../reconfiguration/preview.js';
-import { addRoomOption, type RoomOptions, requireRoom } from '../reconfiguration/room-check.js';
+import { addRoomOption, type RoomOptions, requireRoomFor } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -56,9 +54,7 @@ export function registerRebalance(program: Command, context: CliContext): void {
         };
       const preview = await fetchPreview(client, plan.request);
       context.report.note(previewText(preview).trimEnd());
-      const reports = await fetchNodeReports(client, topology, options.timeout);
-      requireRoom(peakOfRequests(topology, [plan.request], reports), options, 'rebalance');
-      return plan;
+      return { ...plan, check: () => requireRoomFor(client, [plan.request], options) };
     }),
   );
 }

@@ -1,12 +1,11 @@
-import type { ClusterChange, ClusterTopology } from '@memdb/client';
-import { serversOf } from '@memdb/protocol';
+import type { ClusterTopology } from '@memdb/client';
 import { type Command, InvalidArgumentError } from 'commander';
 import { formatNodeList } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { formatBytesCompact } from '../../terminal/text-table.js';
 import { fetchNodeReports, type NodeReports, unreachableNodes } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { absenceAdvice } from '../reconfiguration/absence-advice.js';
+import { addRoomOption, type RoomOptions, requireRoomFor } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -23,30 +22,31 @@ export function registerShrink(program: Command, context: CliContext): void {
     .command('shrink')
     .description('before a StatefulSet is scaled down, let its last pods hand over all they have (needs the admin key)')
     .argument('<pods>', 'how many pods stay', parsePodCount);
-  addReconfigurationOptions(command).action((pods: number, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan | undefined> => {
-      const set = onlyStatefulSetOf(topology);
-      const going = set.nodes.filter(({ ordinal }) => ordinal >= pods);
-      const isDone = ({ nodes }: ClusterTopology): boolean => nodes.every((node) => !isAmong(going, node));
-      const [request, ...alongside] = going.map(({ number }): ClusterChange => ({ kind: 'leave', node: number }));
-      if (request === undefined) {
-        const text = `no pod after the first ${pods} is a member; it is safe to scale down: ${scaleCommand(set, pods)}\n`;
-        context.report.result({ change: 'leave', epoch: topology.epoch, done: true }, text);
-        return undefined;
-      }
-      const reports = await fetchNodeReports(client, topology, options.timeout);
-      checkAllCanTakePart(topology, reports, going);
-      checkDataFits(topology, reports, going);
-      const names = podNamesFrom(set, pods);
-      return {
-        request,
-        alongside,
-        question: `Let ${names} hand over all data, and leave the cluster?`,
-        isDone,
-        done: `${names} left the cluster; it is safe to scale down: ${scaleCommand(set, pods)}`,
-        begun: `the handover of ${names} has begun; do not scale down before memdb shrink ${pods} says that it is safe`,
-      };
-    }),
+  addRoomOption(addReconfigurationOptions(command)).action(
+    (pods: number, options: ReconfigurationOptions & RoomOptions) =>
+      runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan | undefined> => {
+        const set = onlyStatefulSetOf(topology);
+        const going = set.nodes.filter(({ ordinal }) => ordinal >= pods);
+        const isDone = ({ nodes }: ClusterTopology): boolean => nodes.every((node) => !isAmong(going, node));
+        const [request, ...alongside] = going.map(({ number }) => ({ kind: 'leave', node: number }) as const);
+        if (request === undefined) {
+          const text = `no pod after the first ${pods} is a member; it is safe to scale down: ${scaleCommand(set, pods)}\n`;
+          context.report.result({ change: 'leave', epoch: topology.epoch, done: true }, text);
+          return undefined;
+        }
+        const reports = await fetchNodeReports(client, topology, options.timeout);
+        checkAllCanTakePart(topology, reports, going);
+        const names = podNamesFrom(set, pods);
+        return {
+          request,
+          alongside,
+          check: () => requireRoomFor(client, [request, ...alongside], options),
+          question: `Let ${names} hand over all data, and leave the cluster?`,
+          isDone,
+          done: `${names} left the cluster; it is safe to scale down: ${scaleCommand(set, pods)}`,
+          begun: `the handover of ${names} has begun; do not scale down before memdb shrink ${pods} says that it is safe`,
+        };
+      }),
   );
 }
 
@@ -76,19 +76,6 @@ function checkAllCanTakePart(topology: ClusterTopology, reports: NodeReports, go
   if (joining.length === 0) return;
   const message = `the join of ${formatNodeList(joining)} is not finished: wait for it, or undo it with memdb change abort`;
   throw new CliError('change-waits', ExitCode.failed, message);
-}
-
-/** A node takes over partitions even beyond `storage.max_memory`, until the kernel ends it at the pod's limit. */
-function checkDataFits({ nodes, replicas }: ClusterTopology, reports: NodeReports, going: Nodes): void {
-  const limitOf = ({ number }: Nodes[number]) => reports.get(number)?.limits.find(({ name }) => name === 'max_memory');
-  const staying = nodes.filter((node) => !isAmong(going, node));
-  if (staying.some((node) => limitOf(node)?.evicts !== false)) return;
-  const replicasKept = Math.min(1, serversOf(staying).length / replicas);
-  const needed = replicasKept * nodes.reduce((sum, node) => sum + (limitOf(node)?.used ?? 0), 0);
-  const available = staying.reduce((sum, node) => sum + (limitOf(node)?.max ?? 0), 0);
-  if (needed <= available) return;
-  const message = `the data needs ${formatBytesCompact(Math.round(needed))}, and storage.max_memory of the pods that stay adds up to ${formatBytesCompact(available)}: first raise their memory limit, or delete keys`;
-  throw new CliError('memory-full', ExitCode.failed, message);
 }
 
 function isAmong(nodes: Nodes, { number }: Nodes[number]): boolean {

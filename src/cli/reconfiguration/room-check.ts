@@ -1,7 +1,9 @@
+import type { Client } from '@memdb/client';
 import type { Command } from 'commander';
 import type { ReconfigurationRequest } from '../../cluster/reconfiguration/epoch-transitions.js';
-import { type Peak, peakText, roomRefusal } from '../../provisioning/reconfiguration-room.js';
+import { type Peak, peakText, roomRefusal, roomRefusalOfRequests } from '../../provisioning/reconfiguration-room.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { fetchNodeReports } from '../cluster/nodes.js';
 
 const OVERRIDE = '--skip-size-check';
 
@@ -18,11 +20,23 @@ export function peakPreview(peak: Peak): string {
 }
 
 /** Throws `CliError` unless the peak fits, or the operator has said to go on. */
-export function requireRoom(
-  peak: Peak | undefined,
-  { skipSizeCheck }: RoomOptions,
-  kind?: ReconfigurationRequest['kind'],
-): void {
-  const refusal = skipSizeCheck === true ? undefined : roomRefusal(peak, OVERRIDE, kind);
+export function requireRoom(peak: Peak | undefined, { skipSizeCheck }: RoomOptions): void {
+  if (skipSizeCheck !== true) throwRefusal(roomRefusal(peak, OVERRIDE));
+}
+
+/** The same for requests, as the cluster is now. */
+export async function requireRoomFor(
+  client: Client,
+  requests: readonly ReconfigurationRequest[],
+  { skipSizeCheck, timeout }: RoomOptions & { readonly timeout?: number },
+): Promise<void> {
+  if (skipSizeCheck === true) return;
+  const reports = await fetchNodeReports(client, await client.admin.topology(), timeout);
+  const [newest] = [...reports].sort(([, one], [, other]) => (other?.epoch ?? -1) - (one?.epoch ?? -1));
+  const topology = await client.admin.topology(newest[1] && newest[0]);
+  throwRefusal(roomRefusalOfRequests(topology, requests, reports, OVERRIDE));
+}
+
+function throwRefusal(refusal: string | undefined): void {
   if (refusal !== undefined) throw new CliError('memory-full', ExitCode.failed, refusal);
 }

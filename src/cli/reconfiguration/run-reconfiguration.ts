@@ -33,6 +33,8 @@ export interface ReconfigurationPlan {
   readonly begin?: () => Promise<ClusterTopology>;
   /** Further fields of the result under `--json`. */
   readonly details?: Readonly<Record<string, JsonValue>>;
+  /** Throws if the reconfiguration must not begin. It runs again after a prompt, which may have stood for long. */
+  readonly check?: () => Promise<void>;
   /** The confirmation prompt; undefined if none is needed. */
   readonly question: string | undefined;
   /** Whether the reconfiguration is complete. Called only after it has begun, which it had in `taken`. */
@@ -74,8 +76,10 @@ export async function runReconfiguration(
     const topology = await client.admin.topology();
     const asked = await plan(client, topology);
     if (asked === undefined) return;
-    const { question } = asked;
+    const { question, check } = asked;
+    await check?.();
     if (question !== undefined) await confirm(question, options.yes === true, context);
+    if (question !== undefined && options.yes !== true) await check?.();
     context.mayWrite = true;
     if (asked.begin === undefined && !isPauseResumeOrAbort(asked.request))
       await supersedeQueuedRequests(client, topology, asked.request);

@@ -129,22 +129,37 @@ async function rebalance(context: ManagerContext, query: RoomQuery): Promise<obj
   return await requestIfItFits(context, { kind: 'rebalance' }, query);
 }
 
+/** The last change that each manager has been checking. */
+const checks: WeakMap<ManagerContext, Promise<unknown>> = new WeakMap();
+
+/** Changes are checked one at a time, so that each check counts the earlier ones. */
 function requestIfItFits(
   context: ManagerContext,
   change: FillingChange,
   { skipSizeCheck }: RoomQuery,
 ): Promise<object> {
-  const { topology, nodes } = context.watcher;
-  if (topology === undefined || skipSizeCheck === 'true') return requestReconfiguration(context, change);
-  const reports = nodes.flatMap((node) => {
-    const { number, status } = node;
-    if (isUnresponsive(node) || status?.storage === undefined) return [];
-    const { storage, limits = [], atomicDatabases, applications } = status;
-    return [[number, { ...storage, limits, atomicDatabases, applications }] as const];
-  });
-  const refusal = context.options.roomRefusal?.(topology, change, new Map(reports), 'skipSizeCheck=true');
+  const request = async (): Promise<object> => {
+    if (skipSizeCheck !== 'true') await requireRoom(context, change);
+    return requestReconfiguration(context, change);
+  };
+  const requested = (checks.get(context) ?? Promise.resolve()).then(request, request);
+  checks.set(context, requested);
+  return requested;
+}
+
+async function requireRoom({ options, watcher, link }: ManagerContext, change: FillingChange): Promise<void> {
+  if (options.roomRefusal === undefined) return;
+  await watcher.refresh();
+  const answered = watcher.nodes
+    .flatMap((node) => {
+      const { number, status } = node;
+      return isUnresponsive(node) || status?.storage === undefined ? [] : [{ ...status.storage, ...status, number }];
+    })
+    .sort((one, other) => other.epoch - one.epoch);
+  const reports = new Map(answered.map((report) => [report.number, { ...report, limits: report.limits ?? [] }]));
+  const topology = await link.open.admin.topology(answered[0]?.number);
+  const refusal = options.roomRefusal(topology, change, reports, 'skipSizeCheck=true');
   if (refusal !== undefined) throw new ApiError(409, 'memory-full', refusal);
-  return requestReconfiguration(context, change);
 }
 
 function registerConflictList(api: Api, { link, watcher }: ManagerContext): void {
