@@ -18,15 +18,20 @@ const reloadableSettingsPattern = /^(limits\..+|log\.level|auth\.keys_file)$/;
  */
 export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
   const changed = changedSettingNames(current, wanted);
+  // The new limit was checked against the new values of these, and may not suit the ones in force.
+  const takesMemory = !changed.some((name) => name === 'storage.eviction' || name === 'storage.segment_size');
+  const isReloadable = (name: string): boolean =>
+    name === 'storage.max_memory' ? takesMemory : reloadableSettingsPattern.test(name);
   return {
     config: {
       ...current,
       auth: wanted.auth,
+      storage: { ...current.storage, memoryBytesMax: (takesMemory ? wanted : current).storage.memoryBytesMax },
       limits: wanted.limits,
       log: { ...current.log, level: wanted.log.level },
     },
-    applied: changed.filter((name) => reloadableSettingsPattern.test(name)),
-    needRestart: changed.filter((name) => !reloadableSettingsPattern.test(name)),
+    applied: changed.filter(isReloadable),
+    needRestart: changed.filter((name) => !isReloadable(name)),
   };
 }
 

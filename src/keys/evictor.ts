@@ -137,11 +137,10 @@ export class Evictor {
     this.#evictionThresholdBytes = limits.memoryBytesMax * EVICTION_CEILING_START_FRACTION;
     this.#evictions = telemetry.counter('evictions_total', 'Keys that this node evicted.');
     this.onLivenessChanged();
-    if (limits.memoryBytesMax === 0) return;
     telemetry.gauge(
       'eviction_ceiling_bytes',
       'What may be held before keys are evicted. Far below max_memory, compaction is behind.',
-      () => this.#evictionThresholdBytes,
+      () => (limits.memoryBytesMax === 0 ? undefined : this.#evictionThresholdBytes),
     );
   }
 
@@ -210,7 +209,8 @@ export class Evictor {
   tick(): void {
     const { limits, store } = this.#options;
     const max = limits.memoryBytesMax;
-    if (max !== this.#memoryBytesMax) this.#evictionThresholdBytes *= max / this.#memoryBytesMax;
+    if (this.#memoryBytesMax === 0) this.#evictionThresholdBytes = max * EVICTION_CEILING_START_FRACTION;
+    else if (max !== this.#memoryBytesMax) this.#evictionThresholdBytes *= max / this.#memoryBytesMax;
     this.#memoryBytesMax = max;
     this.#ticksWithWaitingWrites = this.#largestWaitingWriteBytes === 0 ? 0 : this.#ticksWithWaitingWrites + 1;
     this.#reclaimableExpiredBytes =

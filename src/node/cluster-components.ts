@@ -69,6 +69,8 @@ export interface ClusterOptions {
   readonly number: number;
   /** Returns what this node gossips about itself, except for its topology epoch and last LSN. */
   readonly describe: () => Omit<OwnProfileFields, 'epoch' | 'logEnd'>;
+  /** The settings of the storage, which a reload may change. */
+  readonly storage: () => NodeOptions['config']['storage'];
   readonly link: PeerLinkContext;
   readonly operations: Operations;
   readonly broker: Broker;
@@ -260,7 +262,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     part &&
     new ProcessStorageQuota({
       uuid: identity.uuid,
-      totals: config.storage,
+      totals: options.storage,
       store,
       timers,
       topology: () => epochs.current,

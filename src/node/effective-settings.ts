@@ -21,8 +21,8 @@ export class EffectiveSettings {
     return (this.#clusterSettings.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND) || Number.MAX_SAFE_INTEGER;
   }
 
-  reload(limits: NodeConfig['limits']): void {
-    this.config = { ...this.config, limits };
+  reload({ limits, storage: { memoryBytesMax } }: NodeConfig): void {
+    this.config = { ...this.config, limits, storage: { ...this.config.storage, memoryBytesMax } };
     this.limits = this.#computeEffectiveLimits();
   }
 

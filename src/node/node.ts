@@ -237,10 +237,12 @@ export class Node {
     return nodeStatus(this);
   }
 
-  /** Applies the authentication keys and the limits of a reloaded configuration. Other sections need a restart. */
-  reloadKeysAndLimits({ limits }: NodeConfig): void {
+  /** Applies the authentication keys, the limits and the memory limit of a reloaded configuration. The rest needs a restart. */
+  reloadKeysAndLimits(config: NodeConfig): void {
     this.#keyRotation.onKeysReloaded();
-    this.#settings.reload(limits);
+    this.#settings.reload(config);
+    if (this.store !== undefined) this.store.bounds.memoryBytesMax = config.storage.memoryBytesMax;
+    this.#clusterComponents?.share?.recomputeLimits();
   }
 
   /**
@@ -458,6 +460,7 @@ export class Node {
       clock: this.#clock,
       topology,
       number: self.number,
+      storage: () => this.config.storage,
       describe: () => ({
         ...this.#describeThisNode(),
         release: RELEASE,

@@ -17,7 +17,7 @@ const MEMORY_HEADROOM_FACTOR = 1.5;
 export interface ProcessStorageQuotaOptions {
   readonly uuid: string;
   /** The limits of the whole server. */
-  readonly totals: NodeConfig['storage'];
+  readonly totals: () => NodeConfig['storage'];
   readonly store: Store;
   readonly timers: Timers;
   readonly topology: () => WireTopology;
@@ -44,7 +44,8 @@ export class ProcessStorageQuota {
    * Recomputes this process's share of the memory and entry limits. Runs every second, and after each topology change.
    */
   recomputeLimits(): void {
-    const { totals, store, timers } = this.#options;
+    const { store, timers } = this.#options;
+    const totals = this.#options.totals();
     const share = this.#ownFractionOfServerPartitions();
     const lagging = Math.min(
       this.#memoryLimitBytes * MEMORY_LIMIT_DECAY_PER_UPDATE,

@@ -26,3 +26,13 @@ test('every reload lists the settings that still need a restart', (t) => {
   t.deepEqual(planReload(once.config, wanted).needRestart, ['node.weight']);
   t.deepEqual(planReload(once.config, wanted).applied, []);
 });
+
+test('a reload changes the memory limit, unless it was checked against a policy that needs a restart', (t) => {
+  const before = config('[storage]\nmax_memory = "1GiB"\neviction = "lru"\n');
+  const raised = planReload(before, config('[storage]\nmax_memory = "2GiB"\neviction = "lru"\n'));
+  t.like(raised, { applied: ['storage.max_memory'], config: { storage: { memoryBytesMax: 2 ** 31 } } });
+  t.deepEqual(raised.needRestart, []);
+  const lifted = planReload(before, config(''));
+  t.deepEqual(lifted.needRestart, ['storage.max_memory', 'storage.eviction']);
+  t.is(lifted.config.storage.memoryBytesMax, 2 ** 30);
+});
