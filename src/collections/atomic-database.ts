@@ -297,8 +297,8 @@ export class AtomicDatabase extends WorkingSet {
     return this.storedKeys.beginCheckpoint(this.generation, writer, pace);
   }
 
-  override needsCleaning(isShortOfMemory: boolean): boolean {
-    return this.keys instanceof BucketKeys && this.keys.needsCleaning(isShortOfMemory);
+  override needsCleaning(memoryPressure: number): boolean {
+    return this.keys instanceof BucketKeys && this.keys.needsCleaning(memoryPressure);
   }
 
   override takeCancellation(): boolean {

@@ -19,14 +19,17 @@ export interface Pace extends CheckpointPace {
   readonly replayFuelMax: number;
   /** A checkpoint begins too when it would free this many bytes, and as many as the collection has, or as `replayFuelMax`. */
   readonly garbageBytesMin: number;
+  /** It begins at this many bytes in any case. Until it ends, it holds up to eight times as many. */
+  readonly garbageBytesMax: number;
   /** If above 0, a checkpoint is wanted now, and gets this much fuel. */
   readonly wantedFuel: number;
 }
 
 /** A checkpoint is to end when the next journal has grown to this share of its limit. */
 const CHECKPOINT_SHARE = 0.6;
-/** What a round may write of a checkpoint, beyond keeping up with its own records. */
+/** What a round may write of a checkpoint, beyond keeping up with its own records and the cleaning that they cause. */
 const SLICE_BYTES: number = 2 * 1024 * 1024;
+const SLICE_BYTES_PER_RECORD_BYTE = 10;
 /** As a base, this is also a directory without buckets. */
 const NO_ENTRIES = new TreeNode(true, 0);
 
@@ -105,10 +108,13 @@ export class Journalling {
     keys.replayFuel = 0;
     this.replayFuel += replayFuel;
     if (keys.takeCancellation()) this.#cancelCheckpoint();
-    const garbageBytesMax = Math.max(garbageBytesMin, Math.min(keys.bytes, replayFuelMax));
+    const garbageBytesMax = Math.min(
+      pace.garbageBytesMax,
+      Math.max(garbageBytesMin, Math.min(keys.bytes, replayFuelMax)),
+    );
     const isDue = this.replayFuel >= replayFuelMax || this.garbageBytes + recordBytes >= garbageBytesMax;
     const mayBegin = this.#checkpoint === undefined && !lag && (wantedFuel > 0 || isDue);
-    if (mayBegin && (recordBytes !== 0 || this.hasJournal || keys.needsCleaning(pace.isShortOfMemory)))
+    if (mayBegin && (recordBytes !== 0 || this.hasJournal || keys.needsCleaning(pace.memoryPressure)))
       this.#beginCheckpoint(writer, pace);
     const first = writer.pages.length;
     // A checkpoint that has fallen behind catches up.
@@ -178,7 +184,8 @@ export class Journalling {
     const { work } = this.keys.pages;
     const { spent } = work;
     // The log may have only one further segment ready, and would refuse a larger round again and again.
-    const endBytes = writer.writtenBytes + Math.min(writer.pageBytesMax / 2, SLICE_BYTES + 2 * recordBytes);
+    const endBytes =
+      writer.writtenBytes + Math.min(writer.pageBytesMax / 2, SLICE_BYTES + SLICE_BYTES_PER_RECORD_BYTE * recordBytes);
     let step = this.#checkpoint.next();
     while (!step.done && work.spent < spent + fuel && writer.writtenBytes < endBytes) step = this.#checkpoint.next();
     this.#checkpointFuel += work.spent - spent;

@@ -47,7 +47,10 @@ export interface OpenCollectionsOptions {
   readonly hasBuckets: () => boolean;
   /** Draws the seed for the hashes of a database. */
   readonly newSeed: () => string;
-  readonly isShortOfMemory: () => boolean;
+  /** From 0, while memory is no concern, to 1 when the node is short of it. */
+  readonly memoryPressure: () => number;
+  /** The bytes at which a journal gets its checkpoint for the sake of the memory limit. */
+  readonly journalBytesMax: () => number;
   /** Whether the memory limit leaves so many bytes. */
   readonly hasRoomFor: (bytes: number) => boolean;
   readonly replayFuelMax: number;
@@ -153,16 +156,17 @@ export class OpenCollection implements CollectionSummary {
 
   #journal(journalling: Journalling): Collection {
     const { keys, wantedFuel } = this;
-    const { writer, nowMs, replayFuelMax, isShortOfMemory } = this.#options;
+    const { writer, nowMs, replayFuelMax, memoryPressure, journalBytesMax } = this.#options;
     if (!journalling.hasJournal || journalling.isInCheckpoint) this.journalSinceMs = nowMs();
     const isDatabase = keys.type === CollectionType.database;
     const pace = {
       // A tree's checkpoint rewrites a leaf for each scattered edit, so it gains most from a long journal.
       replayFuelMax: replayFuelMax * (isDatabase ? 1 : 2),
       garbageBytesMin: replayFuelMax / (isDatabase ? 4 : 64),
+      garbageBytesMax: journalBytesMax(),
       wantedFuel,
       bucketBytes: BUCKET_BYTES_PER_REPLAY_FUEL * replayFuelMax,
-      isShortOfMemory: isShortOfMemory(),
+      memoryPressure: memoryPressure(),
     };
     return withFieldTimes(journalling.commit(writer, pace, this.isLagging), keys.fieldTimes);
   }
@@ -344,7 +348,8 @@ export class OpenCollections {
     startRound: (key: Uint8Array, hash: number) => void,
   ): void {
     const { replayFuelMax } = this.#options;
-    const isShort = this.#options.isShortOfMemory();
+    const pressure = this.#options.memoryPressure();
+    const isShort = pressure === 1;
     let [heldBytes, replayFuel] = [0, 0];
     const databases: AtomicDatabase[] = [];
     const onlyRead = new Set<number>();
@@ -378,7 +383,7 @@ export class OpenCollections {
         nowMs - open.journalSinceMs > JOURNAL_AGE_MS_MAX ||
         journalling.replayFuel >= fairFuel ||
         (isShort && journalling.garbageBytes > SHORT_MEMORY_GARBAGE_BYTES);
-      if (journalling.hasJournal ? !isWanted : !keys.needsCleaning(isShort)) continue;
+      if (journalling.hasJournal ? !isWanted : !keys.needsCleaning(pressure)) continue;
       open.wantedFuel = replayFuelMax / (isUnused || isShort ? 8 : 256);
       startRound(key, hash);
     }

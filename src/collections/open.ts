@@ -91,7 +91,7 @@ export function factsOf(collection: Collection, pages: PageReader): DatabaseFact
  */
 export function writeWhole(keys: WorkingSet, writer: PageWriter, mayJournal: boolean): Collection {
   const { type } = keys;
-  const top = runToEnd(keys.beginCheckpoint(writer, { bucketBytes: 0, isShortOfMemory: false })) as TreeNode;
+  const top = runToEnd(keys.beginCheckpoint(writer, { bucketBytes: 0, memoryPressure: 0 })) as TreeNode;
   if (!mayJournal || type !== CollectionType.database)
     return withFieldTimes(collectionOfTop(type, top), keys.fieldTimes);
   const base = writer.write(new PageBodyBuilder().node(top).body);

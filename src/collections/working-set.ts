@@ -40,7 +40,8 @@ export type Base = TreeNode | string;
 export interface CheckpointPace {
   /** The buckets of an atomic database are split at one to two times this size. */
   readonly bucketBytes: number;
-  readonly isShortOfMemory: boolean;
+  /** From 0 to 1: how much less dead data the buckets may keep than usual. */
+  readonly memoryPressure: number;
 }
 
 const WHOLE: Write = { kind: 'whole' };
@@ -118,7 +119,7 @@ export abstract class WorkingSet implements CollectionSummary {
   abstract beginCheckpoint(writer: PageWriter, pace: CheckpointPace): Sliced<Base>;
 
   /** Whether a checkpoint would free much, even without a journal. */
-  needsCleaning(_isShortOfMemory: boolean): boolean {
+  needsCleaning(_memoryPressure: number): boolean {
     return false;
   }
 

@@ -125,6 +125,12 @@ export class KeyWrites extends WriteQueues {
     );
   }
 
+  /** Whether any write must wait for compaction. One that would be refused afterwards does not. Hot path. */
+  awaitsCompaction({ opcode, keyValue }: Request): boolean {
+    const { store } = this.#options;
+    return store.awaitsCompaction && (opcode === Opcode.delete || !store.wouldExceedMemoryLimit(keyValue.valueLength));
+  }
+
   /** The door has bounded the patient writes. Hot path. */
   #refusalForLoad({ target, isPatient, keyValue }: Request, set: ReplicaSet): ReplyError | undefined {
     if (!isPatient) return this.load.refusal(target.inflight, keyValue.valueLength);

@@ -107,6 +107,8 @@ export const EVICTION_KEYS_PER_STEP_MAX = 256;
 export const EVICTION_CEILING_START_FRACTION = 0.7;
 export const EVICTION_CEILING_MIN_FRACTION = 0.25;
 export const EVICTION_CEILING_MAX_FRACTION = 0.9;
+/** A node that evicts nothing is short of memory when live data takes this share of `max_memory`. */
+export const SHORT_OF_MEMORY_SHARE = 0.85;
 /**
  * How far the key count may exceed `max_entries`, with eviction on, before new keys are refused: a sixteenth of the
  * limit, plus two batches of evictions.

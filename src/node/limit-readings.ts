@@ -70,8 +70,8 @@ function memory({ store, evicts }: ComponentsWithLimits): ResourceLimitUsage | u
   return {
     ...{ name: 'max_memory', unit: 'bytes', used, max, evicts },
     subject: `storage.max_memory (${showBytes(max)})`,
-    remedy: adviceForFullStorage(evicts),
-    isFull: store.unyieldingBytes + averageRecordBytes > max,
+    remedy: adviceForFullStorage(evicts, 'reload'),
+    isFull: store.unusedBytes !== 0 && store.wouldExceedMemoryLimit(averageRecordBytes),
     refusal: store.isShortOfMemory && !store.isFull ? 'memory-full' : undefined,
   };
 }
@@ -82,14 +82,14 @@ function readEntriesLimit({ store, evicts }: ComponentsWithLimits): ResourceLimi
   return {
     ...{ name: 'max_entries', unit: 'keys', used: store.keys, max, evicts },
     subject: `storage.max_entries (${max})`,
-    remedy: adviceForFullStorage(evicts),
+    remedy: adviceForFullStorage(evicts, 'restart'),
     isFull: store.isFull,
     refusal: store.isFull ? 'memory-full' : undefined,
   };
 }
 
-function adviceForFullStorage(evicts: boolean): string {
-  const raise = 'delete keys, or raise it and restart the node';
+function adviceForFullStorage(evicts: boolean, applying: 'reload' | 'restart'): string {
+  const raise = `delete keys, or raise it and ${applying} the node`;
   return evicts
     ? `${EVICTION_INSUFFICIENT_MESSAGE}; ${raise}`
     : `${raise}; for a cache, set storage.eviction = "lru" or "allkeys-lru"`;

@@ -293,7 +293,8 @@ export class RoundDriver extends KeyQueue {
     else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
     else if (this.#attempts === 0 && this.reads === this.size && !this.waiting.some(needsRound)) {
       if (!this.#yields()) this.#sendQuorumRead(alive, 'read');
-    } else if (store.awaitsLogFile && !health.isDiskHung(self)) this.#wait(LOG_FILE_POLL_MS);
+    } else if ((store.awaitsLogFile || store.awaitsCompaction) && !health.isDiskHung(self))
+      this.#wait(LOG_FILE_POLL_MS);
     else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
       this.#sendProposal(alive);

@@ -18,6 +18,7 @@ import type { Request } from '../requests/request.js';
 import type { Traces } from '../requests/traces.js';
 import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
+import type { Store } from '../storage/store.js';
 
 export interface CounterRoutesOptions {
   readonly self: number;
@@ -28,6 +29,7 @@ export interface CounterRoutesOptions {
   readonly traces: Traces;
   readonly reach: Reach;
   readonly health: Health;
+  readonly store: Store;
 }
 
 /** Begins the plain adds, reads and deletions of counters for `KeyRouter`, here or at a replica (docs/design/counters.md#order). */
@@ -40,7 +42,7 @@ export class CounterRoutes {
     this.#coordinatorsOf = coordinatorsOf;
   }
 
-  /** Returns false if the request must wait for an earlier one of its connection. A read has no `amount`. Hot path. */
+  /** Returns false if the request must wait for an earlier one of its connection, or for memory. A read has no `amount`. Hot path. */
   tryBegin(request: Request, amount: CounterAdd | undefined): boolean {
     const { self, sets, reach, health, forwarder } = this.#options;
     const { isForwarded, consistency } = request;
@@ -48,6 +50,7 @@ export class CounterRoutes {
     const set = sets.ofHash(hash);
     if (set.coordinates && (isForwarded || !reach.needsRelayAt(consistency, set))) {
       if (!isForwarded && this.#mustWait(request, self)) return false;
+      if (isPlainAdd(request.opcode) && this.#options.store.awaitsCompaction) return false;
       this.#beginHere(request, set, amount);
       return true;
     }

@@ -33,7 +33,12 @@ import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
 import { CounterRoutes, type CounterRoutesOptions, isPlainAdd } from './counter-routes.js';
 import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from './limits.js';
-import { EVICTION_TOO_SLOW, TIMEOUT_BEHIND_EARLIER_OPERATION, TOO_MANY_QUEUED_OPERATIONS_ERROR } from './refusals.js';
+import {
+  COMPACTION_TOO_SLOW,
+  EVICTION_TOO_SLOW,
+  TIMEOUT_BEHIND_EARLIER_OPERATION,
+  TOO_MANY_QUEUED_OPERATIONS_ERROR,
+} from './refusals.js';
 
 export interface KeyRouterOptions extends CounterRoutesOptions {
   readonly turn: Turn;
@@ -52,7 +57,7 @@ export interface KeyRouterOptions extends CounterRoutesOptions {
   readonly deadlines: RequestDeadlines;
 }
 
-/** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
+/** An operation that is queued behind an earlier one on the same key, or until memory is free. */
 interface WaitingOperation {
   readonly target: ReplyTarget;
   readonly deadline: Deadline;
@@ -92,7 +97,7 @@ const SCRATCH_KEY_SPAN = new Span();
  *
  * The operations of one session (a connection) on one key take effect in the order in which they came
  * (docs/reference/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `KeyQueue`, and
- * begins at the end of a turn once nothing blocks it. So does a write for which eviction has yet to free memory.
+ * begins at the end of a turn once nothing blocks it. So does a write for which eviction or compaction has yet to free memory.
  *
  * Invariant: an operation is forwarded again only in an epoch that is not older than its sender's, and waits here until
  * then. So operations do not circle between nodes that know different replicas.
@@ -187,7 +192,12 @@ export class KeyRouter {
 
   /** Hot path. */
   #mustWriteWait(request: Request, set: ReplicaSet): boolean {
-    return (request.isPatient && this.#options.writes.mustWait(request, set)) || this.#mustWaitForEviction(request);
+    const { writes } = this.#options;
+    return (
+      (request.isPatient && writes.mustWait(request, set)) ||
+      this.#mustWaitForEviction(request) ||
+      writes.awaitsCompaction(request)
+    );
   }
 
   /** Whether the request is a set that must wait until eviction has freed memory. Hot path. */
@@ -457,9 +467,15 @@ export class KeyRouter {
       queue.waiting = queue.waiting.filter((operation) => !isDue(operation));
       for (const { bytes, fail } of due) {
         this.#queuedOperationBytes -= bytes + WAITING_OPERATION_OVERHEAD_BYTES;
-        fail(this.#options.evictor?.hasWaitingWrites === true ? EVICTION_TOO_SLOW : TIMEOUT_BEHIND_EARLIER_OPERATION);
+        fail(this.#timeoutError);
       }
     }
+  }
+
+  get #timeoutError(): ReplyError {
+    const { evictor, store } = this.#options;
+    if (evictor?.hasWaitingWrites === true) return EVICTION_TOO_SLOW;
+    return store.awaitsCompaction ? COMPACTION_TOO_SLOW : TIMEOUT_BEHIND_EARLIER_OPERATION;
   }
 
   #letPlainAddsPass(queue: KeyQueue): void {

@@ -2,9 +2,6 @@ import type { ReplyError } from '../requests/replies.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 
-/** Compaction leaves up to a tenth of the log dead, so less than this share is not about to become free. */
-const FREEABLE_SHARE_MIN = 0.1;
-
 /** Whether nothing that this node does by itself will make room for a write that it has refused with `error`. */
 export function isLastingLimit(store: Store, evicts: boolean, wallMs: number, { message }: ReplyError): boolean {
   if (evicts) return false;
@@ -12,6 +9,6 @@ export function isLastingLimit(store: Store, evicts: boolean, wallMs: number, { 
   if (message !== ERROR_BY_STORE_ADMISSION_RESULT['memory-full'].message) return false;
   for (let partition = store.placement.partitions - 1; partition >= 0; partition--)
     if (store.partitionVersions.mayHaveDeletedOrExpired(partition, wallMs)) return false;
-  const freeableBytes = store.accountedBytes - store.candidates.heldBytes;
-  return !store.isCompacting && freeableBytes < FREEABLE_SHARE_MIN * store.bounds.memoryBytesMax;
+  // A write that compaction can make room for has waited for that, and is not refused.
+  return true;
 }

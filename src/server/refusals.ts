@@ -121,6 +121,11 @@ export const EVICTION_TOO_SLOW: ReplyError = refusal(
   'eviction did not free enough memory before the deadline; try again, write less at once, or raise storage.max_memory',
 );
 
+export const COMPACTION_TOO_SLOW: ReplyError = refusal(
+  'timeout',
+  'compaction did not free enough memory before the deadline, perhaps because a slow backup holds it up; try again, or raise storage.max_memory',
+);
+
 export const COLLECTIONS_NOT_ENABLED: ReplyError = refusal(
   'not-supported',
   'collections and messages need cluster format 3; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"',

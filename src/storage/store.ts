@@ -1,5 +1,5 @@
-import { Namespace, type SerialState } from '@memdb/protocol';
-import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION } from '../model/limits.js';
+import { Namespace, type SerialState, viewOf } from '@memdb/protocol';
+import { allowedKeyCountOvershoot } from '../model/limits.js';
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
 import { namespaceOf, paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import { Compactor } from './compaction/compactor.js';
@@ -30,6 +30,7 @@ import { LogCursor } from './log/log-cursor.js';
 import { type LogSnapshot, takeSnapshot } from './log/log-snapshot.js';
 import type { Admission, Appended, Durability, StorageBounds, StoreOptions, StoreStats } from './log/options.js';
 import { SegmentSizes } from './log/segment-sizes.js';
+import { MemoryLimit } from './memory-limit.js';
 import { PartitionVersions } from './partition-versions.js';
 import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from './peer-record-appender.js';
 import { RecordAppender } from './record-appender.js';
@@ -75,6 +76,7 @@ export class Store {
   readonly pages: Pages;
   readonly #background: BackgroundBudget;
   readonly #compactor: Compactor;
+  readonly #limit: MemoryLimit;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
   /** This node's Paxos acceptor state for each serial (linearizable) key. */
@@ -91,10 +93,7 @@ export class Store {
   get lagging(): LaggingKeys {
     return this.serialIntake.lagging;
   }
-  /**
-   * Limits on memory and on the number of keys. The node may change a limit at run time, but not from or to 0
-   * (unlimited).
-   */
+  /** Limits on memory and on the number of keys. The node may change them at run time. */
   readonly bounds: StorageBounds;
   readonly candidates: EvictionCandidates;
   readonly entries: CounterEntries;
@@ -162,7 +161,21 @@ export class Store {
       sizes,
       bounds: this.bounds,
       accountedBytes: () => this.accountedBytes,
-      onFreed: () => this.#notifyCapacityAvailable(),
+      evicts: this.evicts,
+      onFreed: (bytes) => {
+        this.#limit.onFreed(bytes);
+        this.#notifyCapacityAvailable();
+      },
+    });
+    this.#limit = new MemoryLimit({
+      ...options,
+      bounds: this.bounds,
+      evicts: this.evicts,
+      compactor: this.#compactor,
+      segmentBytes: () => sizes.bytes,
+      accountedBytes: () => this.accountedBytes,
+      liveBytes: () => this.liveBytes,
+      yieldingBytes: () => this.#yieldingBytes,
     });
     this.#files?.supply.refill();
   }
@@ -276,16 +289,32 @@ export class Store {
     return admission;
   }
 
-  /** Whether `bytes` more would exceed the memory bound. Hot path. */
+  /** Whether `bytes` more would exceed the memory bound, and no compaction would make room for them. Hot path. */
   wouldExceedMemoryLimit(bytes: number): boolean {
-    const max = this.bounds.memoryBytesMax;
     // The last segment that the table allows is reserved for deletions, since only they can free space then.
-    return (max > 0 && this.unyieldingBytes + bytes > max) || !this.#directory.segments.canOpenAnotherSegment;
+    return this.#limit.refuses(bytes) || !this.#directory.segments.canOpenAnotherSegment;
   }
 
-  /** The memory that counts against a write. Where nothing is evicted, the trees of names make room for it. */
+  /** Whether clients' writes must wait until compaction has freed memory. `admission` lets them pass. Hot path. */
+  get awaitsCompaction(): boolean {
+    if (!this.#limit.delaysWrites) return false;
+    this.#hasRefusedWrite = true;
+    return true;
+  }
+
+  /** Whether the records and pages of other nodes must wait for that too. Hot path. */
+  get delaysReplication(): boolean {
+    return this.#limit.delaysReplication;
+  }
+
+  /** The memory that counts against a write. */
   get unyieldingBytes(): number {
-    return this.accountedBytes - (this.evicts ? 0 : this.#directory.nameTreeBytes);
+    return (this.evicts ? this.accountedBytes : this.liveBytes) - this.#yieldingBytes;
+  }
+
+  /** Where nothing is evicted, the trees of names make room for a write. */
+  get #yieldingBytes(): number {
+    return this.evicts ? 0 : this.#directory.nameTreeBytes;
   }
 
   /** Whether the node evicts keys at its limits. */
@@ -364,6 +393,11 @@ export class Store {
     );
   }
 
+  /** The part of `accountedBytes` that no compaction frees: live records, the indexes, and open keys. */
+  get liveBytes(): number {
+    return this.candidates.heldBytes + this.openKeyBytes;
+  }
+
   /**
    * Bytes by which the log can still grow before it runs out of address space, regardless of configured limits. At 0,
    * only deletions are accepted.
@@ -377,10 +411,9 @@ export class Store {
     return this.#log.admission(RECORD_HEADER_BYTES) === 'disk-full';
   }
 
-  /** Whether memory use is close to the limit. On a node that evicts keys, this is the normal steady state. */
+  /** Whether live data is close to the limit. On a node that evicts keys, this is the normal steady state. */
   get isShortOfMemory(): boolean {
-    const max = this.bounds.memoryBytesMax;
-    return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_FRACTION;
+    return this.#limit.isShort;
   }
 
   /** Whether deletions should be purged as soon as they can, for the sake of the node or of an application. */
@@ -407,6 +440,17 @@ export class Store {
     return this.admission(length, RecordKind.tombstone) === 'ok' ? this.appender.appendPage(hash, page) : 0;
   }
 
+  /**
+   * Replaces the outdated root in `held` by its bare promise. Its pages stay pinned, since the next root may share them. Returns
+   * false if the log has no space.
+   */
+  forgetRoot(hash: number, key: Uint8Array, held: SerialState): boolean {
+    if (this.admission(this.serial.stateRecordBytes(key.length, held), RecordKind.tombstone) !== 'ok') return false;
+    this.pages.pinChildren(hash, viewOf(held.value), 0);
+    this.serial.appendBarePromise(hash, key, held);
+    return true;
+  }
+
   /** The longest record that fits into a segment. */
   get recordBytesMax(): number {
     return this.#log.recordBytesMax;
@@ -414,13 +458,14 @@ export class Store {
 
   /**
    * Stores a batch of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
-   * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
+   * that is superseded here; a duplicate counts as stored. The memory bound refuses none.
    *
-   * Stores nothing if there is no space (returns false) or a record does not verify (throws `StorageError` `bad-run`).
+   * Stores nothing if there is no space yet (returns false) or a record does not verify (throws `StorageError` `bad-run`).
    */
   ingestRun(run: RecordRun, onRefused: RefusedRecordCallback): boolean {
     const size = this.#intake.verify(run);
-    if (this.#closed || this.#log.admissionForPeerRecords(size, this.#intake.largest) !== 'ok') {
+    const hasSpace = this.#log.admissionForPeerRecords(size, this.#intake.largest) === 'ok';
+    if (this.#closed || !hasSpace || this.#limit.delaysReplication) {
       this.#hasRefusedWrite = true;
       return false;
     }

@@ -12,7 +12,14 @@ import { COLLECTION_SUMMARY_BYTES } from '../../src/model/page.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 import { DatabaseProposer, Replica } from './replica.js';
 
-const PACE = { replayFuelMax: 20_000, garbageBytesMin: 10_000, wantedFuel: 0, bucketBytes: 0, isShortOfMemory: false };
+const PACE = {
+  replayFuelMax: 20_000,
+  garbageBytesMin: 10_000,
+  wantedFuel: 0,
+  bucketBytes: 0,
+  garbageBytesMax: Number.POSITIVE_INFINITY,
+  memoryPressure: 0,
+};
 
 function contentOf(keys: WorkingSet): string {
   const elements: string[] = [];

@@ -79,7 +79,8 @@ export class DatabaseProposer {
       mayJournal: () => true,
       hasBuckets: () => this.hasBuckets,
       newSeed: () => replica.names.next().slice(2, 10),
-      isShortOfMemory: () => this.isShortOfMemory,
+      memoryPressure: () => Number(this.isShortOfMemory),
+      journalBytesMax: () => Number.POSITIVE_INFINITY,
       hasRoomFor: () => !this.isShortOfMemory,
       replayFuelMax,
       onReplay: () => this.replays++,
@@ -115,7 +116,8 @@ export class DatabaseProposer {
     for (let open = this.open(); ; open = this.open()) {
       const { facts } = open.keys;
       const isConverted = !this.hasBuckets || (facts.seed !== '' && !facts.isConverting);
-      if (isConverted && !open.journalling?.hasJournal && !open.keys.needsCleaning(this.isShortOfMemory)) return;
+      if (isConverted && !open.journalling?.hasJournal && !open.keys.needsCleaning(Number(this.isShortOfMemory)))
+        return;
       open.wantedFuel = 1e9;
       this.round(() => open.convert());
     }

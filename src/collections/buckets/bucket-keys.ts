@@ -322,8 +322,8 @@ export class BucketKeys extends StoredKeys {
   }
 
   /** Whether a checkpoint would free much, even without a journal. */
-  needsCleaning(isShortOfMemory: boolean): boolean {
-    return this.table.directory.buckets.some((bucket) => needsCleaning(bucket, isShortOfMemory));
+  needsCleaning(memoryPressure: number): boolean {
+    return this.table.directory.buckets.some((bucket) => needsCleaning(bucket, memoryPressure));
   }
 
   beginCheckpoint(next: number, writer: PageWriter, pace: CheckpointPace): Sliced<string> {

@@ -14,8 +14,8 @@ import type { KeyTable } from './key-table.js';
 const PAGE_BYTES_MAX: number = 64 * 1024;
 /** A bucket is rewritten when it has a page for so many bytes of its greatest size, since small pages cost memory and time. */
 const BYTES_PER_PAGE_MIN = 4096;
-/** A bucket is rewritten when its dead bytes reach this share of the live ones, times its `spread`. */
-const [DEAD_SHARE, DEAD_SHARE_WHEN_SHORT] = [1 / 4, 1 / 64];
+/** A bucket is rewritten when its dead bytes reach this share of the live ones, times its `spread`. Pressure lowers it to the second. */
+const [DEAD_SHARE, DEAD_SHARE_MIN] = [1 / 4, 1 / 64];
 /** A rewrite does not copy the pages that records refer to, so those may be dead to a lower share. */
 const WEIGHT_OF_PAGED_BYTE: number = 1 / 8;
 /**
@@ -25,8 +25,8 @@ const WEIGHT_OF_PAGED_BYTE: number = 1 / 8;
 const [REWRITTEN_PER_CHANGED_BYTE, REWRITTEN_BUCKETS_MIN] = [5, 4];
 
 /** Whether a rewrite frees enough to be worth its cost. */
-export function needsCleaning(bucket: Bucket, isShortOfMemory: boolean): boolean {
-  const share = bucket.spread * (isShortOfMemory ? DEAD_SHARE_WHEN_SHORT : DEAD_SHARE);
+export function needsCleaning(bucket: Bucket, memoryPressure: number): boolean {
+  const share = bucket.spread * (DEAD_SHARE - memoryPressure * (DEAD_SHARE - DEAD_SHARE_MIN));
   return bucket.deadBytes > share * (bucket.recordBytes + WEIGHT_OF_PAGED_BYTE * bucket.pagedBytes);
 }
 
@@ -87,9 +87,9 @@ export class BucketCheckpoint {
   }
 
   *#writingBucket(bucket: Bucket): Sliced<void> {
-    const { bucketBytes, isShortOfMemory } = this.#pace;
+    const { bucketBytes, memoryPressure } = this.#pace;
     const isChanged = (bucket.changedIn & (1 << this.#frozen.parity)) !== 0;
-    if (!isChanged && !(this.#rewritableBytes > 0 && needsCleaning(bucket, isShortOfMemory))) return;
+    if (!isChanged && !(this.#rewritableBytes > 0 && needsCleaning(bucket, memoryPressure))) return;
     const index = this.#table.indexOf(bucket);
     bucket.changedIn &= ~(1 << this.#frozen.parity);
     bucket.replayed = [];
@@ -98,7 +98,7 @@ export class BucketCheckpoint {
     const bytes = bucket.recordBytes + addedBytes;
     const isLarge = changed.length !== 0 && bytes > bucket.spread * bucketBytes;
     const pagesMax = (2 + bucketBytes / BYTES_PER_PAGE_MIN) * (bucket.spread / 2);
-    const isDue = isLarge || bucket.pages.length > pagesMax || needsCleaning(bucket, isShortOfMemory);
+    const isDue = isLarge || bucket.pages.length > pagesMax || needsCleaning(bucket, memoryPressure);
     const isOverdue = addedBytes > bucketBytes || bytes > 4 * bucketBytes || bucket.pages.length > 2 * pagesMax;
     if (isDue && (this.#rewritableBytes > 0 || isOverdue)) {
       this.#rewritableBytes -= bucket.recordBytes;

@@ -12,8 +12,9 @@ import { SerialOperation } from '../operation.js';
 import type { SerialMaintenance } from '../serial-maintenance.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { MissingPageFetcher } from './page-pulls.js';
+import { StalePages, type StalePagesOptions } from './stale-pages.js';
 
-export interface CollectionMaintenanceOptions {
+export interface CollectionMaintenanceOptions extends Pick<StalePagesOptions, 'links'> {
   readonly self: number;
   readonly generation: number;
   readonly pulls: MissingPageFetcher;
@@ -43,6 +44,7 @@ export class CollectionMaintenance {
   readonly #options: CollectionMaintenanceOptions;
   readonly #template: SerialOperation = new SerialOperation();
   readonly #rootKeys: readonly RootKey[];
+  readonly #stalePages: StalePages;
   #held: readonly RootKey[] = [];
   #censusMs = 0;
   readonly #startedMs: number;
@@ -51,6 +53,8 @@ export class CollectionMaintenance {
     this.#options = options;
     this.#startedMs = options.turn.nowMs;
     this.#rootKeys = allRootKeys(options.hashSeed);
+    const isProposing = (hash: number): boolean => options.coordinator.inFlight.all().some((one) => one.hash === hash);
+    this.#stalePages = new StalePages({ ...options, isProposing });
     const { collections } = options.commands;
     options.telemetry.gauge(
       'journal_replay_steps',
@@ -73,6 +77,7 @@ export class CollectionMaintenance {
       this.#startRound,
     );
     commands.budgets.tick(nowMs);
+    this.#stalePages.tick(nowMs);
     store.openKeyBytes = commands.collections.heldBytes;
     commands.indexRoom.tick(nowMs);
     this.#removeExpiredFields();

@@ -44,6 +44,7 @@ import { CollectionDraft } from './collection-draft.js';
 import { EvictionBudgets } from './eviction-budgets.js';
 import { GrowthLimits } from './growth-limits.js';
 import { IndexRoom } from './index-room.js';
+import { journalBytesMaxOf, memoryPressureOf } from './journal-room.js';
 import { LongRun } from './long-run.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 
@@ -122,9 +123,12 @@ export class ProposalCommandRunner {
         options.random.fill(seed);
         return latin1Of(seed, 0, SEED_BYTES);
       },
-      isShortOfMemory: () => store.isShortOfMemory,
+      memoryPressure: () => memoryPressureOf(store),
+      journalBytesMax: (): number => journalBytesMaxOf(store, this.collections.count),
       nowMs: () => turn.nowMs,
-      hasRoomFor: (bytes) => !store.wouldExceedMemoryLimit(bytes),
+      hasRoomFor: (bytes) =>
+        store.unyieldingBytes + bytes <= (store.bounds.memoryBytesMax || Number.POSITIVE_INFINITY) &&
+        store.unusedBytes !== 0,
       mayJournal: () => capabilitiesOf(sets.format).journals,
       replayFuelMax,
     });

@@ -1,5 +1,12 @@
 import { OutgoingBuffer, ProtocolError } from '@memdb/protocol';
-import { isWellFormedPageBody, latin1Of, PAGE_NAME_BYTES, type Page, writeLatin1 } from '../../model/page.js';
+import {
+  CHILD_COUNT_BYTES,
+  isWellFormedPageBody,
+  latin1Of,
+  PAGE_NAME_BYTES,
+  type Page,
+  writeLatin1,
+} from '../../model/page.js';
 
 /**
  * The body of a message that requests or carries B+tree pages of a collection (PROTOCOL.md, "Pages"). A request lists
@@ -11,6 +18,9 @@ export interface PageList {
   readonly hash: number;
   readonly pages: readonly Page[];
 }
+
+/** As the body in a request, it asks only whether the page is there. The reply then repeats it, or has an empty body. */
+export const PRESENT: string = '\0'.repeat(CHILD_COUNT_BYTES);
 
 export function encodePageList({ hash, pages }: PageList): Uint8Array {
   const out = new OutgoingBuffer();

@@ -23,7 +23,7 @@ import type { Turn } from '../../ports/turn.js';
 import type { Replies, ReplyTarget } from '../../requests/replies.js';
 import type { Store } from '../../storage/store.js';
 import { encodeLargeRoots } from './large-roots.js';
-import { decodePageList, encodePageList } from './page-messages.js';
+import { decodePageList, encodePageList, PRESENT } from './page-messages.js';
 
 /**
  * The most collection pages in one `pageFetch` request. `PAGE_FRAME_BYTES` is the approximate size limit of a frame of
@@ -162,9 +162,13 @@ export class MissingPageFetcher {
     return this.#pulls.has(hash);
   }
 
-  /** A new replica keeps to `transfer.rate`, unless rounds wait for its vote, or the pages of later writes fill its memory. */
+  /**
+   * A pull waits for compaction. A new replica also keeps to `transfer.rate`, unless rounds wait for its vote, or the pages of
+   * later writes fill its memory.
+   */
   #mustWait(hash: number): boolean {
     const { sets, store, turn, reachable } = this.#options;
+    if (store.delaysReplication) return true;
     const set = sets.ofHash(hash);
     if (set.coordinates || store.isShortOfMemory || this.pace?.allows(turn.nowMs) !== false) return false;
     const alive = set.members.reduce((mask, member, at) => (reachable(member) ? mask | (1 << at) : mask), 0);
@@ -294,7 +298,7 @@ export class MissingPageFetcher {
     const found: Page[] = [];
     for (let [at, total] = [0, 0]; at < pages.length && total < PAGE_FRAME_BYTES; at++) {
       const { name } = pages[at];
-      const body = store.pages.read(name) ?? '';
+      const body = (pages[at].body === PRESENT ? store.pages.has(name) && PRESENT : store.pages.read(name)) || '';
       // A long value gets a frame of its own.
       if (at !== 0 && body.length > PAGE_FRAME_BYTES) break;
       found.push({ name, body });

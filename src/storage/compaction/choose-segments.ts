@@ -12,6 +12,13 @@ export const LIVE_FRACTION_TO_COMPACT_MAX = 0.9;
  */
 export const IDLE_LIVE_FRACTION_TO_COMPACT_MAX = 0.75;
 
+export interface ChoiceOptions {
+  /** Neighbours up to this share are merged into an output that is not half full, so that segments stay large. */
+  readonly neighbourShareMax?: number;
+  /** Whether the resident memory behind a segment's last record counts as dead. */
+  readonly countsUnusedMemory?: boolean;
+}
+
 /**
  * Chooses the segments to compact next: the one with the smallest live share, and its neighbours as long as their kept
  * records fit into one segment. Only neighbours are merged, so that segments stay in LSN order for cursors.
@@ -25,8 +32,9 @@ export function chooseSegments(
   shareMax: number,
   segmentBytes: number,
   smallBytes: number,
+  { neighbourShareMax = shareMax, countsUnusedMemory = false }: ChoiceOptions = {},
 ): Segment[] {
-  const shares = fractionsKeptByCompaction(ordered, compactable);
+  const shares = fractionsKeptByCompaction(ordered, compactable, countsUnusedMemory);
   const seed = shares.indexOf(Math.min(...shares));
   const blocker = findSegmentBlockingPurge(ordered, compactable);
   if (blocker !== undefined && blocker.share < Math.min(shareMax, shares[seed])) return [blocker.segment];
@@ -37,7 +45,7 @@ export function chooseSegments(
   for (;;) {
     const before = shares[first - 1] ?? 1;
     const after = shares[last + 1] ?? 1;
-    if (Math.min(before, after) >= shareMax) break;
+    if (Math.min(before, after) >= (2 * bytes < segmentBytes ? neighbourShareMax : shareMax)) break;
     const next = before <= after ? first - 1 : last + 1;
     bytes += ordered[next].keptBytes;
     if (bytes > segmentBytes || !lsnRangeFitsOneSegment(ordered[Math.min(first, next)], ordered[Math.max(last, next)]))
@@ -132,7 +140,11 @@ function mayRevealOlderVersion(segment: Segment): boolean {
 }
 
 /** Fraction of each segment that compaction would keep; 1 for segments that cannot be compacted now. */
-function fractionsKeptByCompaction(ordered: readonly Segment[], compactable: readonly boolean[]): number[] {
+function fractionsKeptByCompaction(
+  ordered: readonly Segment[],
+  compactable: readonly boolean[],
+  countsUnusedMemory: boolean,
+): number[] {
   const lates = ordered.filter(mayRevealOlderVersion).length;
   const blockedFrom = lowestSupersedingLsnOfOlderSegments(ordered);
   return ordered.map((segment, index) => {
@@ -141,7 +153,7 @@ function fractionsKeptByCompaction(ordered: readonly Segment[], compactable: rea
     const lateElsewhere = lates - (mayRevealOlderVersion(segment) ? 1 : 0);
     const drops = lateElsewhere === 0 && blockedFrom[index] > segment.lastLsn;
     const kept = drops ? segment.liveBytes : segment.keptBytes;
-    const records = segment.tail - COMPACTED_OVERHEAD_BYTES;
+    const records = Math.max(segment.tail, countsUnusedMemory ? segment.touchedBytes : 0) - COMPACTED_OVERHEAD_BYTES;
     return records <= 0 ? 0 : kept / records;
   });
 }

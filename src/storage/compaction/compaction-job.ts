@@ -191,3 +191,7 @@ export class CompactionJob {
 export function compactionOutputBytesMax(group: readonly Segment[]): number {
   return group.reduce((sum, segment) => sum + segment.keptBytes, COMPACTED_OVERHEAD_BYTES);
 }
+
+export function workUnitsToCopy(records: number, bytes: number): number {
+  return records * WORK_UNITS_PER_RECORD + bytes / COPIED_BYTES_PER_WORK_UNIT;
+}

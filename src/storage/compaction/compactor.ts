@@ -16,7 +16,7 @@ import {
   LIVE_FRACTION_TO_COMPACT_MAX,
   mayDropPurgedTombstones,
 } from './choose-segments.js';
-import { CompactionJob, compactionOutputBytesMax } from './compaction-job.js';
+import { CompactionJob, compactionOutputBytesMax, workUnitsToCopy } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
 
 /**
@@ -44,10 +44,17 @@ const IDLE_COMPACTION_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
  */
 const POOLED_OUTPUT_FILL_FRACTION_MIN = 0.75;
 const POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE = 0.97;
-/** Above this fraction of the memory bound, compaction runs as fast as it can. */
-const MEMORY_PRESSURE_FRACTION = 0.85;
-/** Above this fraction of the memory bound, appends make the compactor look for work that often. */
-const [FULL_FRACTION, FULL_POLL_MS] = [0.99, 10];
+/**
+ * Above this fraction of the memory bound, compaction no longer waits for appends to pay for it. It first takes only
+ * segments with less than `PRESSED_LIVE_FRACTION_MIN` of live data, and fuller ones the nearer the bound comes.
+ */
+const [MEMORY_PRESSURE_FRACTION, PRESSED_LIVE_FRACTION_MIN] = [0.85, 0.5];
+/** The pressure is highest when the bound leaves less than so many segments. */
+const FREE_SEGMENTS_MIN = 3;
+/** Under the highest pressure, appends make the compactor look for work that often. */
+const FULL_POLL_MS = 10;
+/** Then it also copies so many times what a turn has appended, in this time at most. Replicated writes cannot be paced otherwise. */
+const [COPIED_PER_APPENDED_WHEN_FULL, FULL_SLICE_MS] = [4, 10];
 /**
  * Segments smaller than a full segment divided by this are merged even if all their records are live. Restarts leave
  * such segments behind.
@@ -73,8 +80,10 @@ export interface CompactorOptions {
   /** Whether to compress the files of segments that compaction leaves alone. */
   readonly compression?: boolean;
   readonly accountedBytes: () => number;
-  /** Called when memory or files were freed. */
-  readonly onFreed: () => void;
+  /** An evictor keeps the memory in use below the bound, so compaction must not wait for that. */
+  readonly evicts: boolean;
+  /** Called when so many bytes of memory, or only files, were freed. */
+  readonly onFreed: (bytes: number) => void;
 }
 
 /**
@@ -92,6 +101,9 @@ export class Compactor {
   #budgetBytes = 0;
   #idleUntilMs = 0;
   #searchedMs = 0;
+  /** Whether any sealed segment was worth compacting at that time. */
+  #hasCandidate = false;
+  #surveyedMs: number = Number.NEGATIVE_INFINITY;
   #sealedMs: number = Number.NEGATIVE_INFINITY;
   /** The bytes appended since the last turn are this many plus the tail of the active segment. */
   #appendedBeforeActive: number;
@@ -135,6 +147,34 @@ export class Compactor {
     return this.#job !== undefined || this.#pendingSegmentWrites > 0;
   }
 
+  /** Whether a compaction is running, or the next waits only until the disk has taken the earlier ones. */
+  get isFreeing(): boolean {
+    return this.#job !== undefined || (this.#hasTooManyWrites && this.#options.files?.awaitsSpace === false);
+  }
+
+  /** Whether compaction is freeing memory, or will once backups, replication and the disk have let go of the segments. */
+  get canFree(): boolean {
+    if (this.#job !== undefined) return true;
+    const { directory, log, files, sizes, clock } = this.#options;
+    if (this.#stopped || !directory.segments.hasFreeSlot || files?.awaitsSpace === true) return false;
+    // Until an output is durable, the segments with purged tombstones cannot be judged.
+    if (this.#pendingSegmentWrites !== 0) return true;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#surveyedMs < FULL_POLL_MS) return this.#hasCandidate;
+    this.#surveyedMs = nowMs;
+    const { ordered } = directory.segments;
+    const sealed = ordered.map((segment) => segment !== log.active);
+    const choice = { countsUnusedMemory: true };
+    this.#hasCandidate =
+      chooseSegments(ordered, sealed, LIVE_FRACTION_TO_COMPACT_MAX, sizes.bytes, 0, choice).length !== 0;
+    if (this.#hasCandidate) this.#pollAfter(NEXT_POLL_MS);
+    return this.#hasCandidate;
+  }
+
+  get #hasTooManyWrites(): boolean {
+    return this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX;
+  }
+
   /** Bytes allocated for the output segment of the running compaction, which the log does not count yet. */
   get outputBytes(): number {
     return this.#job?.output.capacity ?? 0;
@@ -147,6 +187,13 @@ export class Compactor {
     this.#appendedBeforeActive = -tail;
     if (this.#isIdle && (this.#hasNewSealedSegment || (records > 0 && this.#isSearchUrgent))) this.#startCompaction();
     this.#options.background.onAppended(records, bytes);
+    if (records > 0 && this.#job !== undefined && this.#pressure === 1) this.#keepUpWith(records, bytes);
+  }
+
+  #keepUpWith(records: number, bytes: number): void {
+    const { clock } = this.#options;
+    const endMs = clock.monotonicMs() + FULL_SLICE_MS;
+    this.#runSlice(COPIED_PER_APPENDED_WHEN_FULL * workUnitsToCopy(records, bytes), () => clock.monotonicMs() >= endMs);
   }
 
   /** Lets the current compaction finish, and releases no other segment. Match each call with `resume`. */
@@ -175,9 +222,7 @@ export class Compactor {
 
   /** A full node seals no segment, and refuses writes until the room that deletions have made is found. */
   get #isSearchUrgent(): boolean {
-    const { bounds, accountedBytes, clock } = this.#options;
-    const isFull = bounds.memoryBytesMax > 0 && accountedBytes() > FULL_FRACTION * bounds.memoryBytesMax;
-    return isFull && clock.monotonicMs() - this.#searchedMs >= FULL_POLL_MS;
+    return this.#pressure === 1 && this.#options.clock.monotonicMs() - this.#searchedMs >= FULL_POLL_MS;
   }
 
   get #isIdle(): boolean {
@@ -202,25 +247,32 @@ export class Compactor {
     if (log.pauses > 0) return;
     log.rollOverIfFileDamaged();
     this.#hasNewSealedSegment = false;
-    if (!directory.segments.hasFreeSlot || this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX) return;
+    if (!directory.segments.hasFreeSlot || this.#hasTooManyWrites) return;
     const { ordered } = directory.segments;
     const nowMs = clock.monotonicMs();
     this.#searchedMs = nowMs;
-    const pressed = this.#isUnderMemoryPressure();
+    const pressure = this.#pressure;
+    const pressed = pressure > 0;
     pool.underPressure = pressed;
     pool.sweep(nowMs);
-    const paced =
-      pressed || (this.#budgetBytes > 0 && directory.segments.liveBytes / this.#usedBytes() < TARGET_LIVE_FRACTION);
+    const paced = this.#budgetBytes > 0 && directory.segments.liveBytes / this.#usedBytes() < TARGET_LIVE_FRACTION;
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
-    if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return;
+    // Beside writes under pressure, it would copy segments that get emptier by themselves.
+    const isIdleDue = nowMs >= this.#idleUntilMs && (!pressed || nowMs - this.#sealedMs >= IDLE_AFTER_MS);
+    if (!pressed && !paced && !isDamaged && !isIdleDue) return;
     if (!pressed && !isDamaged && this.#isTooEarly(nowMs)) return;
     const { readLsn } = log;
     const atRest = ordered.map((segment) => log.isCompactable(segment, readLsn));
-    const shareMax = paced ? LIVE_FRACTION_TO_COMPACT_MAX : IDLE_LIVE_FRACTION_TO_COMPACT_MAX;
+    const pressedShareMax =
+      LIVE_FRACTION_TO_COMPACT_MAX - (1 - pressure) * (LIVE_FRACTION_TO_COMPACT_MAX - PRESSED_LIVE_FRACTION_MIN);
+    const shareMax = paced
+      ? LIVE_FRACTION_TO_COMPACT_MAX
+      : Math.max(pressedShareMax, isIdleDue ? IDLE_LIVE_FRACTION_TO_COMPACT_MAX : 0);
+    const choice = pressed ? { neighbourShareMax: LIVE_FRACTION_TO_COMPACT_MAX, countsUnusedMemory: true } : {};
     const damaged = ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]);
     const group =
       damaged === undefined
-        ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallSegmentThresholdBytes())
+        ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallSegmentThresholdBytes(), choice)
         : [damaged];
     if (group.length === 0) return;
     const keepsPurged = (): boolean =>
@@ -241,8 +293,11 @@ export class Compactor {
     this.#idleUntilMs = nowMs + (bytes / IDLE_COMPACTION_BYTES_PER_SECOND) * MS_PER_SECOND;
     for (const segment of group) segment.isCompacting = true;
     this.#job = job;
-    this.#options.background.add(this.#runSlice);
+    if (pressure === 1) this.#options.background.addAwaited(this.#runAwaitedSlice);
+    else this.#options.background.add(this.#runSlice);
   }
+
+  readonly #runAwaitedSlice: BackgroundTask = (units, isOver) => this.#runSlice(units, isOver);
 
   /**
    * Whether a log that is being written has less dead data than its small segments save beside one of the largest size.
@@ -265,8 +320,9 @@ export class Compactor {
   };
 
   #finishCompaction(job: CompactionJob): void {
-    const { log, files, onFreed } = this.#options;
+    const { log, files, accountedBytes, onFreed } = this.#options;
     const { group, output } = job;
+    const bytesBefore = accountedBytes() - this.outputBytes;
     const usedBytes = group.reduce((sum, segment) => sum + segment.tail, 0);
     this.#groups.value++;
     this.#job = undefined;
@@ -276,6 +332,8 @@ export class Compactor {
       files?.dropSegmentFiles(group);
       this.#freed.value += usedBytes;
     } else {
+      if (this.#pressure > 0 && output.tail < POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE * output.capacity)
+        this.#options.pool.release(output.shrinkToFit());
       sealCompactedSegment(output);
       log.replace(group, output);
       this.#copied.value += output.tail;
@@ -284,12 +342,19 @@ export class Compactor {
         this.#pendingSegmentWrites++;
         files.replace(group, output, () => {
           this.#pendingSegmentWrites--;
-          onFreed();
-          if (this.#isIdle) this.#pollAfter(NEXT_POLL_MS);
+          onFreed(0);
+          if (this.#isIdle) this.#goOn();
         });
       }
     }
-    onFreed();
+    onFreed(Math.max(0, bytesBefore - accountedBytes()));
+    this.#goOn();
+  }
+
+  /** Under the highest pressure there is no pause, in which waiting writes would take compaction for stuck. */
+  #goOn(): void {
+    this.#surveyedMs = Number.NEGATIVE_INFINITY;
+    if (this.#pressure === 1) this.#startCompaction();
     this.#pollAfter(NEXT_POLL_MS);
   }
 
@@ -301,9 +366,8 @@ export class Compactor {
     const { pool, sizes } = this.#options;
     const bytesMax = compactionOutputBytesMax(group);
     const { bytes } = sizes;
-    const fillMin = this.#isUnderMemoryPressure()
-      ? POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE
-      : POOLED_OUTPUT_FILL_FRACTION_MIN;
+    const fillMin =
+      this.#pressure > 0 ? POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE : POOLED_OUTPUT_FILL_FRACTION_MIN;
     return bytesMax <= bytes && bytesMax >= bytes * fillMin ? pool.take(bytes).memory : new Uint8Array(bytesMax);
   }
 
@@ -330,9 +394,13 @@ export class Compactor {
     return used;
   }
 
-  #isUnderMemoryPressure(): boolean {
-    const { bounds, accountedBytes } = this.#options;
-    const { memoryBytesMax } = bounds;
-    return memoryBytesMax > 0 && accountedBytes() > memoryBytesMax * MEMORY_PRESSURE_FRACTION;
+  /** From 0, where memory is no reason to compact, to 1, where writes are about to wait for it. */
+  get #pressure(): number {
+    const { bounds, accountedBytes, evicts, sizes } = this.#options;
+    const max = bounds.memoryBytesMax;
+    const bytes = max === 0 ? 0 : accountedBytes() - MEMORY_PRESSURE_FRACTION * max;
+    if (bytes <= 0) return 0;
+    const range = evicts ? 0 : (1 - MEMORY_PRESSURE_FRACTION) * max - FREE_SEGMENTS_MIN * sizes.bytes;
+    return bytes >= range ? 1 : bytes / range;
   }
 }

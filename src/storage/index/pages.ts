@@ -19,6 +19,8 @@ import { PageTable } from './page-table.js';
  * its key is not being fetched.
  */
 const PAGE_PIN_TIMEOUT_SWEEPS = 250;
+/** The root of an ordinary round follows its pages sooner. */
+const ROOT_LATE_AFTER_SWEEPS = 10;
 
 /**
  * Lowest bit of a page's state word: set once all the page's descendants are stored on this node. The other bits hold
@@ -35,6 +37,19 @@ interface PinnedPages {
   sweeps: number;
   /** Whether a root has been stored without reaching all of them. Until then each further page renews their pins. */
   areLeftOver: boolean;
+  /** The bytes that have arrived since a root was last stored, and the sweeps since then. */
+  arrivedBytes: number;
+  sweepsWithoutRoot: number;
+}
+
+/** Some of the pinned pages of a key. */
+export interface PinBatch {
+  readonly names: readonly string[];
+  /**
+   * Unpins the chosen pages, and pins their children instead. Returns where the next batch begins; undefined if a root has
+   * changed the pins meanwhile.
+   */
+  release(isChosen: (at: number) => boolean): number | undefined;
 }
 
 /**
@@ -146,7 +161,7 @@ export class Pages {
     this.recordBytes += segment.recordSizeAt(offset);
     this.#pagesAddedSinceFree++;
     if (!this.isCountingReferences) return;
-    this.#pinFoundPage(view, offset);
+    this.#pinFoundPage(view, offset).arrivedBytes += segment.recordSizeAt(offset);
     // Children come first, so most pages are whole at once. That leaves little to do when a root of many arrives.
     const body = offset + PAGE_BODY_OFFSET;
     if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0 || !this.hasAllDescendantPages(view, body)) return;
@@ -235,17 +250,73 @@ export class Pages {
     }
   }
 
-  #pinFoundPage(view: DataView, offset: number): void {
+  #pinFoundPage(view: DataView, offset: number): PinnedPages {
     const at = offset + RECORD_HEADER_BYTES;
-    const hash = view.getUint32(at + PAGE_NAME_BYTES, true);
+    return this.#pinFoundName(view.getUint32(at + PAGE_NAME_BYTES, true), view, at);
+  }
+
+  #pinFoundName(hash: number, view: DataView, at: number): PinnedPages {
     let pinned = this.#pinned.get(hash);
     if (pinned === undefined) {
-      pinned = { names: [], sweeps: 0, areLeftOver: false };
+      pinned = { names: [], sweeps: 0, areLeftOver: false, arrivedBytes: 0, sweepsWithoutRoot: 0 };
       this.#pinned.set(hash, pinned);
     }
     if (!pinned.areLeftOver) pinned.sweeps = 0;
     pinned.names.push(view.getInt32(at, true), view.getInt32(at + 4, true), view.getInt32(at + 8, true));
     this.#table.state += REFERENCE_COUNT_UNIT;
+    return pinned;
+  }
+
+  /** Pins the pages that the root or whole page at `view[start]` refers to. */
+  pinChildren(hash: number, view: DataView, start: number): void {
+    for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES) {
+      if (!this.#table.findAt(view, at)) throw new Error('a page was freed while it had a reference');
+      this.#pinFoundName(hash, view, at);
+    }
+  }
+
+  /** The keys whose pages have been arriving for a while without a root, with the bytes of those pages. */
+  get awaitingRoots(): { readonly hash: number; readonly bytes: number }[] {
+    return [...this.#pinned]
+      .filter(([, { sweepsWithoutRoot }]) => sweepsWithoutRoot >= ROOT_LATE_AFTER_SWEEPS)
+      .map(([hash, { arrivedBytes }]) => ({ hash, bytes: arrivedBytes }));
+  }
+
+  /** Up to `most` pinned pages of a key, from the one at `from` on; undefined if there is none. */
+  pinsFrom(hash: number, from: number, most: number): PinBatch | undefined {
+    const words = this.#pinned.get(hash)?.names;
+    if (words === undefined || words.length <= 3 * from) return undefined;
+    const bytes = new Uint8Array(Int32Array.from(words.slice(3 * from, 3 * (from + most))).buffer);
+    const names = Array.from({ length: bytes.length / PAGE_NAME_BYTES }, (_, at) =>
+      latin1Of(bytes, at * PAGE_NAME_BYTES, (at + 1) * PAGE_NAME_BYTES),
+    );
+    const release: PinBatch['release'] = (isChosen) => {
+      if (this.#pinned.get(hash)?.names !== words) return undefined;
+      let next = 3 * from;
+      for (let at = 0; at < names.length; at++) {
+        const word = 3 * (from + at);
+        if (isChosen(at)) this.#passPinToChildren(hash, words[word], words[word + 1], words[word + 2]);
+        else for (let part = 0; part < 3; part++) words[next++] = words[word + part];
+      }
+      // The last pins fill the gap.
+      const end = 3 * (from + names.length);
+      words.copyWithin(next, Math.max(end, words.length - (end - next)));
+      words.length -= end - next;
+      return next / 3;
+    };
+    return { names, release };
+  }
+
+  #passPinToChildren(hash: number, first: number, second: number, third: number): void {
+    const table = this.#table;
+    if (!table.find(first, second, third)) throw new Error('a pinned page was freed');
+    table.state -= REFERENCE_COUNT_UNIT;
+    const { state, location } = table;
+    if (state < REFERENCE_COUNT_UNIT) this.#unreferenced.push(first, second, third);
+    if ((state & SUBTREE_COMPLETE_FLAG) === 0) return;
+    const [segment, offset] = [this.#segments.segmentAt(location), this.#segments.offsetAt(location)];
+    verifyRecord(segment, offset);
+    this.pinChildren(hash, segment.view, offset + PAGE_BODY_OFFSET);
   }
 
   /**
@@ -266,6 +337,7 @@ export class Pages {
     }
     pinned.names = kept;
     pinned.areLeftOver = true;
+    pinned.arrivedBytes = pinned.sweepsWithoutRoot = 0;
     if (kept.length === 0) this.#pinned.delete(hash);
   }
 
@@ -284,8 +356,10 @@ export class Pages {
    * be freed.
    */
   sweep(): boolean {
-    for (const [hash, pinned] of this.#pinned)
+    for (const [hash, pinned] of this.#pinned) {
+      pinned.sweepsWithoutRoot++;
       if (++pinned.sweeps > PAGE_PIN_TIMEOUT_SWEEPS) this.#unpinPages(hash, pinned, 0);
+    }
     return this.#unreferenced.length !== 0;
   }
 

@@ -155,6 +155,12 @@ export class SerialStates {
     return this.#append(kind, counter, node, hash, key, 0, key.length, body.bytes, 0, length, 0);
   }
 
+  /** Appends a state with only the promise of `held`. The caller must know that no quorum would choose what that has accepted. */
+  appendBarePromise(hash: number, key: Uint8Array, held: SerialState): void {
+    const bare = { ...FRESH_SERIAL_STATE, promised: held.promised };
+    this.appendState(Namespace.key, hash, key, bare, bare);
+  }
+
   /**
    * Appends the content of `plain` as an ordinary value or tombstone, without Paxos state. It must be the key's newest
    * version.

@@ -28,6 +28,8 @@ const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 8000;
 /** Pause between two slices of verifying a compacted segment. */
 const VERIFY_PAUSE_MS = 1;
+/** The slices are so many times as long while compaction has finished further segments. */
+const HURRIED_VERIFY_FACTOR = 8;
 
 /** The file of a sealed segment, and the LSNs between which recovery needs it. */
 interface SealedFile {
@@ -76,6 +78,8 @@ export class SealedFiles {
   #runningDiskOperations = 0;
   #removingBytes = 0;
   #writingBytes = 0;
+  /** How many writes wait for space on the disk. */
+  #retries = 0;
   #closed = false;
   #onIdle: (() => void) | undefined;
   readonly #manifests: Counter;
@@ -94,6 +98,10 @@ export class SealedFiles {
   /** Whether the manifest is being replaced, after which obsolete files will be recycled or removed. */
   get isReclaimingFiles(): boolean {
     return this.#isReplacingManifest;
+  }
+
+  get awaitsSpace(): boolean {
+    return this.#retries !== 0;
   }
 
   /** Adds a segment that was just sealed. */
@@ -201,7 +209,8 @@ export class SealedFiles {
    * is in the file too. Then this throws, and recovery reads the old files, which the manifest still lists.
    */
   #verifyCompactedSegment(compacted: Segment, offset: number, done: () => void): void {
-    const next = verifyRecords(compacted, offset, compacted.tail, SCRUB_SLICE_BYTES_MAX);
+    const factor = this.#writingBytes > compacted.tail ? HURRIED_VERIFY_FACTOR : 1;
+    const next = verifyRecords(compacted, offset, compacted.tail, factor * SCRUB_SLICE_BYTES_MAX);
     if (next === compacted.tail) done();
     else this.#startTimer(VERIFY_PAUSE_MS, () => this.#verifyCompactedSegment(compacted, next, done));
   }
@@ -295,7 +304,11 @@ export class SealedFiles {
   #retryLater(error: DiskError, afterMs: number, call: () => void): void {
     const message = `Compaction waits for space: ${error.message}`;
     this.#options.telemetry.log('warn', 'compaction-waits', { message });
-    this.#startTimer(afterMs, call);
+    this.#retries++;
+    this.#startTimer(afterMs, () => {
+      this.#retries--;
+      call();
+    });
   }
 
   #startTimer(ms: number, call: () => void): void {

@@ -18,9 +18,9 @@ export class Segment {
    * records do not verify.
    */
   readonly generation: number;
-  readonly bytes: Uint8Array;
-  readonly view: DataView;
-  readonly capacity: number;
+  bytes: Uint8Array;
+  view: DataView;
+  capacity: number;
   /** LSN of the segment's first record. While the segment is empty, `lastLsn` is one less than this. */
   readonly firstLsn: number;
   readonly firstLsnLow: number;
@@ -92,6 +92,18 @@ export class Segment {
     this.firstLsn = firstLsn;
     this.firstLsnLow = firstLsn >>> 0;
     this.lastLsn = firstLsn - 1;
+  }
+
+  /**
+   * Moves the records to a buffer of their size, and returns the former one. A compacted segment is allocated for all that
+   * it may have to keep, which includes every overwritten value with an expiry.
+   */
+  shrinkToFit(): Uint8Array {
+    const former = this.bytes;
+    this.bytes = former.slice(0, this.tail);
+    this.view = viewOf(this.bytes);
+    this.capacity = this.touchedBytes = this.fileBytes = this.tail;
+    return former;
   }
 
   /** Marks the record of `bytes` at `offset` as live: the index points to it. Hot path. */

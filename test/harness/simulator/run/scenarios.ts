@@ -11,6 +11,7 @@ import { simulateEveryCall } from './simulate-every-call.js';
 import { simulateFollow } from './simulate-follow.js';
 import { simulateFormerSelves } from './simulate-former-selves.js';
 import { simulateFullDisks } from './simulate-full-disks.js';
+import { simulateFullMemory } from './simulate-full-memory.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateGrowth } from './simulate-growth.js';
 import { simulateHalfFailures } from './simulate-half-failures.js';
@@ -83,6 +84,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['questions', simulateQuestions],
   ['restarts', simulateRestarts],
   ['full-disks', simulateFullDisks],
+  ['full-memory', simulateFullMemory],
   ['rights', simulateRights],
   ['ranges', simulateRanges],
   ['follow', simulateFollow],

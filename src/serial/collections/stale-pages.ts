@@ -1,0 +1,142 @@
+import {
+  compareBallots,
+  decodeSerialAnswer,
+  encodeSerialRead,
+  Namespace,
+  Opcode,
+  type SerialState,
+  textBytes,
+  viewOf,
+} from '@memdb/protocol';
+import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { type PeerAnswer, type RequestTerms, WHILE_REACHABLE } from '../../cluster/links/outgoing-requests.js';
+import type { PeerLink } from '../../cluster/links/peer-link.js';
+import { isFirmState } from '../../model/acceptor-rules.js';
+import { databaseAt } from '../../model/database-prefix.js';
+import { SHORT_OF_MEMORY_SHARE } from '../../model/limits.js';
+import { nameHash } from '../../model/record.js';
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import type { Store } from '../../storage/store.js';
+import { decodePageList, encodePageList, PRESENT } from './page-messages.js';
+
+/** Pages that wait for their roots are no concern below this share of the memory. */
+const WAITING_SHARE_MIN: number = 1 / 64;
+const PAGES_PER_QUESTION = 8192;
+const PAUSE_MS = 200;
+const TERMS: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: 2000 };
+
+export interface StalePagesOptions {
+  readonly self: number;
+  readonly sets: ReplicaSets;
+  readonly store: Store;
+  readonly telemetry: Telemetry;
+  readonly links: readonly (PeerLink | undefined)[];
+  /** Whether this node runs a round of the key, which may need pages that no other node has yet. */
+  readonly isProposing: (hash: number) => boolean;
+}
+
+/**
+ * Frees the outdated pages of a replica that is far behind, when it has no room for two versions of a large collection
+ * (docs/design/collections.md#catching-up-without-room).
+ */
+export class StalePages {
+  readonly #options: StalePagesOptions;
+  readonly #forgotten: Counter;
+  /** The hashes of the keys that are being worked on. */
+  readonly #busy: Set<number> = new Set();
+  #nextMs = 0;
+
+  constructor(options: StalePagesOptions) {
+    this.#options = options;
+    this.#forgotten = options.telemetry.counter(
+      'outdated_copies_dropped_total',
+      'Outdated copies of atomic databases and large collections that made room for the current ones.',
+    );
+  }
+
+  tick(nowMs: number): void {
+    const { store } = this.#options;
+    const max = store.bounds.memoryBytesMax;
+    if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
+    const waiting = store.pages.awaitingRoots;
+    const waitingBytes = waiting.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (waitingBytes < WAITING_SHARE_MIN * max || store.liveBytes < SHORT_OF_MEMORY_SHARE * max) return;
+    this.#nextMs = nowMs + PAUSE_MS;
+    for (const { hash } of waiting) {
+      if (this.#busy.has(hash)) continue;
+      this.#busy.add(hash);
+      this.#dropOutdatedRoot(hash, () => this.#dropFreedPages(hash, 0));
+    }
+  }
+
+  /**
+   * Every quorum has a replica with a higher ballot than this node's, if a majority has one on disk. Then no round or read would
+   * ever choose this node's state, so it keeps only its promise.
+   */
+  #dropOutdatedRoot(hash: number, done: () => void): void {
+    const { self, store, sets, telemetry, isProposing } = this.#options;
+    const keys = [...store.census.largeCollections.keys()].map(textBytes);
+    const key = keys.find((one) => nameHash(Namespace.key, one, store.hashSeed) === hash);
+    if (key === undefined) {
+      done();
+      return;
+    }
+    const { epoch } = sets;
+    const read = ({ bytes, view, start, end }: PeerAnswer): Pick<SerialState, 'accepted'>[] => {
+      const answer = decodeSerialAnswer(bytes, view, start, end, true);
+      return answer.kind === 'state' && isFirmState(answer.state) ? [{ accepted: answer.state.accepted }] : [];
+    };
+    this.#askReplicas(hash, Opcode.serialRead, encodeSerialRead({ namespace: Namespace.key, key }), read, (answers) => {
+      const own = store.serial.read(Namespace.key, hash, viewOf(key), 0, key.length);
+      // With a promise of its own, this node could propose without asking anybody for their state.
+      const highest = own.promised.node === self ? own.promised : own.accepted;
+      const ahead = answers.flat().filter(({ accepted }) => compareBallots(accepted, highest) > 0);
+      const { coordinates, majority, nextMask } = sets.ofHash(hash);
+      const isOutdated = sets.epoch === epoch && coordinates && nextMask === 0 && ahead.length >= majority;
+      if (isOutdated && own.hasRoot === true && !isProposing(hash) && store.forgetRoot(hash, key, own)) {
+        this.#forgotten.value++;
+        const message = 'there is no room for two copies, so this node has none until it has fetched the current one';
+        telemetry.log('warn', 'outdated-copy-dropped', { database: databaseAt(viewOf(key), 0, key.length), message });
+      }
+      done();
+    });
+  }
+
+  /** Goes through the pinned pages from the one at `from` on, and frees those that no other replica has any more. */
+  #dropFreedPages(hash: number, from: number): void {
+    const { store, isProposing } = this.#options;
+    const batch = store.pages.pinsFrom(hash, from, PAGES_PER_QUESTION);
+    if (batch === undefined) {
+      this.#busy.delete(hash);
+      return;
+    }
+    const body = encodePageList({ hash, pages: batch.names.map((name) => ({ name, body: PRESENT })) });
+    const read = ({ bytes, view, start, end }: PeerAnswer) => decodePageList(bytes, view, start, end).pages;
+    this.#askReplicas(hash, Opcode.pageFetch, body, read, (answers) => {
+      const isFreed = (at: number): boolean => answers.every((pages) => pages[at]?.body === '');
+      const next = answers.length === 0 || isProposing(hash) ? undefined : batch.release(isFreed);
+      if (next === undefined) this.#busy.delete(hash);
+      else this.#dropFreedPages(hash, next);
+    });
+  }
+
+  /** Asks the other connected replicas. `done` gets no answer unless all of them have given one. */
+  #askReplicas<Answer>(
+    hash: number,
+    opcode: number,
+    body: Uint8Array,
+    read: (answer: PeerAnswer) => Answer,
+    done: (answers: Answer[]) => void,
+  ): void {
+    const { self, sets, links } = this.#options;
+    const answers: Answer[] = [];
+    let [asked, ended] = [0, 0];
+    const onAnswer = (answer: PeerAnswer | undefined): void => {
+      if (answer !== undefined) answers.push(read(answer));
+      if (++ended === asked) done(answers.length === asked ? answers : []);
+    };
+    for (const member of sets.ofHash(hash).members)
+      if (member !== self && links[member]?.requests.ask(opcode, body, TERMS, onAnswer) === true) asked++;
+    if (asked === 0) done([]);
+  }
+}

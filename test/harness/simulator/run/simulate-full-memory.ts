@@ -1,0 +1,209 @@
+import type { Client } from '@memdb/client';
+import { applicationBytesWithin, dataBytesWithin } from '../../../../src/model/planned-shares.js';
+import { Applications } from '../../../../src/provisioning/applications.js';
+import { type SnapshotSession, SnapshotSessions } from '../../../../src/storage/snapshot-sessions.js';
+import type { Store } from '../../../../src/storage/store.js';
+import { crowdingApplications } from '../../../provisioning/staged-applications.js';
+import { operatorOptions } from '../actors/client/application-access.js';
+import { libraryClient } from '../actors/connections.js';
+import { tenancyOf } from '../actors/tenancy.js';
+import { resultOrError } from './client-run.js';
+import { RedisRun } from './redis-run.js';
+import type { RunReport, SimulateOptions } from './simulate.js';
+
+const [KIB, MIB] = [2 ** 10, 2 ** 20];
+const MEMORY_BYTES = 12 * MIB;
+/** What a machine allows beyond the limit, and the few segments that lie in its constant part. */
+const PEAK_BYTES_MAX = 1.1 * MEMORY_BYTES + MIB;
+const WRITERS = 24;
+const PATIENT = { timeoutMs: 20_000 };
+const STORES = ['plain', 'main', 'redis'] as const;
+const INCIDENTS = ['backup', 'outage', 'reload', 'counters'] as const;
+
+/**
+ * Three nodes hold as much as is said to fit, as plain keys or in one store of an application. Writers overwrite it as fast as they
+ * can, amid a slow backup, a long outage, or a changed limit. No write may fail or be lost, and no node may outgrow its machine.
+ */
+export function simulateFullMemory(options: SimulateOptions): Promise<RunReport> {
+  return new Run(options.seed, { memoryBytesMax: MEMORY_BYTES }).play(options, 'full-memory', 2);
+}
+
+class Run extends RedisRun {
+  readonly #storage: { memoryBytesMax: number };
+  readonly #kind: (typeof STORES)[number] = this.random.pick(STORES);
+  readonly #valueBytes: number = this.random.pick(this.#kind === 'redis' ? [480, 2000] : [1000, 4000]);
+  /** An overwritten value with an expiry is harder to drop than others. */
+  readonly #options = this.random.chance(0.3) ? { ...PATIENT, ttlMs: 3_600_000 } : PATIENT;
+  /** By key: the number of its last write. */
+  readonly #versions: number[] = [];
+  #db!: Client;
+  #store!: Pick<Client, 'set' | 'get'>;
+  #written = 0;
+  #peakBytesMax = PEAK_BYTES_MAX;
+
+  constructor(seed: number, storage: { memoryBytesMax: number }) {
+    super(seed, 'full-memory', () => ({
+      nodes: 3,
+      segmentBytes: 256 * KIB,
+      valueBytesMax: 16 * KIB,
+      replayFuelMax: 1_000_000,
+      storageOf: () => storage,
+    }));
+    this.#storage = storage;
+  }
+
+  protected async prepare(): Promise<void> {
+    const { cluster, ports } = this;
+    const bytes = this.#kind === 'plain' ? dataBytesWithin(MEMORY_BYTES) : applicationBytesWithin(MEMORY_BYTES);
+    this.begin(this.#kind, `${this.#valueBytes} bytes, ${JSON.stringify(this.#options)}`);
+    if (this.#kind === 'plain') this.#db = libraryClient(cluster, ports, {});
+    else {
+      const [made] = crowdingApplications(cluster.topology as NonNullable<typeof cluster.topology>, 1, 0);
+      const application = { ...made, limitBytes: bytes };
+      const { registry } = new Applications(operatorOptions(cluster, ports, 60_000));
+      await this.settle(registry.change(application.name, () => application));
+      const { key, prefix: keyPrefix } = tenancyOf(application);
+      this.#db = libraryClient(cluster, ports, { key, keyPrefix });
+    }
+    this.#store = this.#kind === 'redis' ? (this.#db.atomic() as unknown as Client) : this.#db;
+    const keys = Math.floor((0.97 * bytes) / (this.#valueBytes + 80));
+    await this.#inParallel(async (writer) => {
+      for (let key = writer; key < keys && this.broken.length === 0; key += WRITERS) await this.#write(key);
+    });
+    await this.#overwrite(0.5);
+  }
+
+  protected async incident(): Promise<void> {
+    const { cluster, random } = this;
+    const kind = random.pick(INCIDENTS);
+    const name = random.pick(cluster.names);
+    this.begin(kind, name);
+    if (kind === 'backup') await this.#overwriteDuring(this.#backUp(name));
+    else if (kind === 'outage') await this.#outage(name);
+    else if (kind === 'reload') await this.#changeLimit();
+    else await this.#addToCounters();
+    await this.pass(3000);
+    for (const { name, store } of this.#running)
+      if (store.isShortOfMemory) this.fail(`${name} rests with ${store.liveBytes} live bytes, and is short of memory`);
+    await this.#readBack();
+    for (const text of cluster.fatalTexts()) this.fail(text);
+  }
+
+  get #running(): { readonly name: string; readonly store: Store }[] {
+    const names = this.cluster.names.filter((name) => this.world.isRunning(name));
+    return names.map((name) => ({ name, store: this.cluster.node(name).store as Store }));
+  }
+
+  /** Reads the log of a node far more slowly than it is written. */
+  async #backUp(name: string): Promise<void> {
+    const sessions = new SnapshotSessions(this.cluster.node(name).store as Store, this.cluster.ports(name).timers, 1);
+    const session = await new Promise<SnapshotSession | undefined>((done) => sessions.open(done));
+    if (session === undefined) throw new Error(`${name} takes no snapshot`);
+    for (const { segment } of session.segments) {
+      await this.#sleep(this.random.between(10, 100));
+      sessions.unpin(session.id, segment.id, segment.generation);
+    }
+    sessions.close(session.id);
+  }
+
+  /** The node misses nearly all current values. Afterwards another one dies, so that its copy is needed. */
+  async #outage(name: string): Promise<void> {
+    const { cluster, random } = this;
+    await this.pass(1000);
+    cluster.crash(name, { powerLoss: random.chance(0.5) });
+    await this.pass(3000);
+    await this.#overwrite(1);
+    cluster.start([name]);
+    await this.#overwriteDuring(this.#sleep(random.between(100, 1000)), 1);
+    cluster.awaitReady();
+    await this.pass(6000);
+    const other = random.pick(cluster.names.filter((one) => one !== name));
+    cluster.crash(other, { powerLoss: false });
+    await this.pass(3000);
+    await this.#readBack();
+    cluster.start([other]);
+    cluster.awaitReady();
+  }
+
+  async #changeLimit(): Promise<void> {
+    for (const bytes of [this.random.pick([0, 2 * MEMORY_BYTES]), MEMORY_BYTES]) {
+      this.#peakBytesMax = Number.POSITIVE_INFINITY;
+      this.#storage.memoryBytesMax = bytes;
+      for (const name of this.cluster.names) this.cluster.reload(name);
+      await this.#overwrite(0.6);
+    }
+    this.#peakBytesMax = PEAK_BYTES_MAX;
+    await this.#overwrite(0.1);
+  }
+
+  /** Each add replaces a record, as an overwrite does. */
+  async #addToCounters(): Promise<void> {
+    await this.#inParallel(async (writer) => {
+      const counter = this.#db.counter(`${writer}`.padEnd(2000, 'c'));
+      for (let count = 0; count < 100 && this.broken.length === 0; count++)
+        await this.#expect('an add', counter.add(1n, PATIENT));
+    });
+  }
+
+  #overwrite(share: number): Promise<void> {
+    const end = this.#written + share * this.#versions.length;
+    return this.#overwriteUntil(() => this.#written >= end);
+  }
+
+  async #overwriteDuring(work: Promise<void>, shareMax = 1.5): Promise<void> {
+    const end = this.#written + shareMax * this.#versions.length;
+    let isOver = false;
+    const ended = work.finally(() => {
+      isOver = true;
+    });
+    await this.#overwriteUntil(() => isOver || this.#written >= end);
+    await this.settle(ended);
+  }
+
+  /** Each key has one writer, so that its last value is known. */
+  #overwriteUntil(isOver: () => boolean): Promise<void> {
+    return this.#inParallel(async (writer) => {
+      const count = Math.floor(this.#versions.length / WRITERS);
+      while (!isOver() && this.broken.length === 0) await this.#write(writer + WRITERS * this.random.below(count));
+    });
+  }
+
+  #write(key: number): Promise<void> {
+    this.#versions[key] = this.#written++;
+    return this.#expect('a write', this.#store.set(`k${key}`, this.#valueOf(key), this.#options));
+  }
+
+  #valueOf(key: number): string {
+    return `${this.#versions[key]}`.padEnd(this.#valueBytes, 'v');
+  }
+
+  async #expect(what: string, call: Promise<unknown>): Promise<void> {
+    const result = await resultOrError(call);
+    if (result instanceof Error) this.fail(`${what} has failed: ${result.message}`);
+    for (const { name, store } of this.#running) {
+      if (store.accountedBytes > this.#peakBytesMax)
+        this.fail(`${name} takes ${store.accountedBytes} bytes, of which ${store.liveBytes} are live`);
+      if (store.wouldExceedMemoryLimit(this.#valueBytes))
+        this.fail(`${name} is full with ${store.liveBytes} live bytes`);
+    }
+  }
+
+  #readBack(): Promise<void> {
+    return this.#inParallel(async () => {
+      for (let count = 0; count < 20; count++) {
+        const key = this.random.below(this.#versions.length);
+        const value = await this.#store.get(`k${key}`, PATIENT);
+        if (value !== this.#valueOf(key)) this.fail(`k${key} has lost write ${this.#versions[key]}`);
+      }
+    });
+  }
+
+  async #inParallel(work: (writer: number) => Promise<void>): Promise<void> {
+    await this.settle(Promise.all(Array.from({ length: WRITERS }, (_, writer) => work(writer))));
+    this.stopIfBroken();
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.ports.timers.start(ms, resolve));
+  }
+}
