@@ -17,6 +17,8 @@ export interface Options {
   readonly minutes: number;
   /** How many keys `atomic`, `backup`, `import`, `scale` and `sizing` store, if not their own number. */
   readonly keys: number | undefined;
+  /** The memory of a machine in `sizing` and `machines`. */
+  readonly memoryBytes: number;
   /** Whether all connections of `workloads` go to one node. */
   readonly hasOneEntry: boolean;
   /** Another MemDB to compare this one with: a built checkout or an installed package. */

@@ -13,6 +13,7 @@ import { coordination } from './rows/coordination.js';
 import { counts } from './rows/counts.js';
 import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
+import { machines } from './rows/machines.js';
 import { redis, speed } from './rows/one-node.js';
 import { overload } from './rows/overload.js';
 import { promotion } from './rows/promotion.js';
@@ -43,6 +44,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   import: imports,
   backup: backups,
   sizing,
+  machines,
 };
 const NAMES = Object.keys(PARTS);
 const WITH_OTHER = NAMES.filter((name) => PARTS[name].takesOther);
@@ -60,9 +62,10 @@ ${NAMES.map(usageOf).join('\n')}
 
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
-  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale 2 for each process)
+  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale 2 for each process), and the outage of machines (30)
   --minutes N      length of the steady load of queues (10)
   --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing and scale at rest (1000000)
+  --memory MIB     memory of a machine in sizing and machines (4096)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs
@@ -87,6 +90,7 @@ export function parseOptions(args: readonly string[]): Options {
       peers: { type: 'string' },
       keys: { type: 'string' },
       minutes: { type: 'string', default: '10' },
+      memory: { type: 'string', default: '4096' },
       warm: { type: 'string' },
       'one-entry': { type: 'boolean', default: false },
       other: { type: 'string' },
@@ -109,6 +113,7 @@ export function parseOptions(args: readonly string[]): Options {
     warmSeconds: values.warm === undefined ? undefined : positive('--warm', values.warm, Number.isFinite),
     minutes: positive('--minutes', values.minutes, Number.isFinite),
     keys: values.keys === undefined ? undefined : positive('--keys', values.keys, Number.isInteger),
+    memoryBytes: positive('--memory', values.memory, Number.isInteger) * 2 ** 20,
     hasOneEntry: values['one-entry'],
     otherCheckout: otherCheckout(values.other, parts),
     jsonFile: values.json,

@@ -67,6 +67,11 @@ export function residentBytes(pid: number): number {
   }
 }
 
+/** The bytes that a process has sent to disks, in whole pages. */
+export function writtenBytes(pid: number): number {
+  return Number(/^write_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))?.[1]);
+}
+
 /** The blocks of all files, as `du` counts them. A file may be gone by the time it is looked at. */
 export function diskBytes(directory: string): number {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })

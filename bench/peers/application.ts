@@ -7,10 +7,14 @@ export interface Application {
   readonly redisUrl: string;
 }
 
-/** Makes an application with a limit that no benchmark reaches. */
-export async function createApplication({ adminUrl, keysFile }: MemdbPeer, checkout?: string): Promise<Application> {
+/** Makes an application, by default with a limit that no benchmark reaches. */
+export async function createApplication(
+  { adminUrl, keysFile }: MemdbPeer,
+  checkout?: string,
+  memory = '256MiB',
+): Promise<Application> {
   const [command] = commandFor(undefined, checkout);
-  const words = ['app', 'create', 'bench', '--memory', '256MiB', '--json'];
+  const words = ['app', 'create', 'bench', '--memory', memory, '--json'];
   const { stdout } = await promisify(execFile)(command, words, {
     env: { ...process.env, MEMDB_URL: adminUrl, MEMDB_AUTH_KEYS_FILE: keysFile },
   });

@@ -43,6 +43,7 @@ interface MemdbOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** The file of the authority, if the nodes are set up with TLS. */
   readonly ca?: string;
+  readonly onLaunch?: (node: number, child: Child) => void;
 }
 
 export interface MemdbPeer extends Peer, Pick<MemdbOptions, 'ca'> {
@@ -101,11 +102,13 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
     for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
     const core = options.nodes === 1 ? SERVER_CORE : undefined;
     const [command, ...words] = commandFor(options.profileDirectory, options.checkout);
-    return children.start(`memdb${index}`, command, [...words, ...args], {
+    const child = children.start(`memdb${index}`, command, [...words, ...args], {
       core,
       env: { ...ENVIRONMENT, ...options.environment, ...own?.[index].environment },
       peerPort: ports[index],
     });
+    options.onLaunch?.(index, child);
+    return child;
   };
   const running = Array.from({ length: options.nodes }, (_, index) => launch(index));
   for (let index = 0; index < running.length; index++) {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { chosen } from '../choices.js';
 import { attempt, type Context, type Part, profileFolder } from '../context.js';
-import { CpuLimits } from '../cpu-limit.js';
+import { CpuLimits } from '../control-groups.js';
 import { Burst, type BurstLoad, type Doors, encoded } from '../generators/burst.js';
 import { startBystander } from '../generators/bystander.js';
 import { redisPassword } from '../generators/redis-opening.js';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Context } from '../context.js';
-import { CpuLimits } from '../cpu-limit.js';
+import { CpuLimits } from '../control-groups.js';
 import { Burst, encoded } from '../generators/burst.js';
 import { redisPassword } from '../generators/redis-opening.js';
 import { memdbMetric, withMemdb } from '../peers/memdb.js';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Bar, panelsOf } from '../chart.js';
 import { chosen } from '../choices.js';
 import { attempt, type Context, OTHER, type Part } from '../context.js';
-import { CpuLimits } from '../cpu-limit.js';
+import { CpuLimits } from '../control-groups.js';
 import { CLIENT_CALLS } from '../generators/client-calls.js';
 import { startClient, startScaleLoad } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';

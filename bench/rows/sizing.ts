@@ -1,5 +1,6 @@
 import { type Child, untilReady } from '../children.js';
-import { type Context, type Part, profileFolder } from '../context.js';
+import { chosen } from '../choices.js';
+import { attempt, type Context, type Part, profileFolder } from '../context.js';
 import { keyText } from '../generators/key-space.js';
 import { repeat } from '../generators/load.js';
 import { redisPassword } from '../generators/redis-opening.js';
@@ -8,12 +9,16 @@ import type { Peer } from '../peers/peer.js';
 import { redisCommand } from '../peers/redis-command.js';
 import { startValkey, valkeyUsedMemory } from '../peers/valkey.js';
 import { spread } from '../statistics.js';
-import { diskBytes, residentBytes } from '../usage.js';
+import { diskBytes, residentBytes, writtenBytes } from '../usage.js';
+import { FullStore, planOf, STORES, VALUE_BYTES } from './full-store.js';
 import { ATOMIC_DATABASE, fillWith, pipelinesTo, pipelinesToValkey } from './pipelines.js';
 import { inRounds, type Side } from './rounds.js';
 import { rowOfFigures } from './row.js';
 import { PLAIN_SET } from './workload-loads.js';
 
+const CHOICES = { loads: ['keys', ...STORES] };
+/** So many overwrites for each key come before the measured ones. */
+const [SETTLING_SHARE, MEASURED_SHARE] = [0.7, 0.5];
 const DEPTH = 64;
 const MEASURES = ['accounted', 'resident', 'disk'];
 /** How often memory and disk are looked at while the keys are overwritten. */
@@ -21,9 +26,40 @@ const SAMPLES = 10;
 const POLL_MS = 5;
 
 export const sizing: Part = {
-  about: 'memory and disk for each key, and the time of a restart, on one node',
-  measure: sizingRows,
+  about: 'on one node: memory and disk for each key, the time of a restart, and overwrites at half and at full use',
+  choices: CHOICES,
+  async measure(context) {
+    for (const load of chosen(context.options.choices, CHOICES, 'loads'))
+      await attempt(context, `sizing, ${load}`, () => (load === 'keys' ? sizingRows(context) : useOf(context, load)));
+  },
 };
+
+/** Fills a store to half of the node's limit, and then with all that fits the machine. */
+async function useOf({ children, options, notes, progress }: Context, name: string): Promise<void> {
+  const plan = planOf(options.memoryBytes, name);
+  const setUp = async () => [{ settings: plan.settings, environment: {} }];
+  const report = (line: string): void => {
+    notes.push(line);
+    progress(line);
+  };
+  const [mib, percent] = [Math.floor(plan.bytes / 2 ** 20), Math.round((100 * plan.bytes) / options.memoryBytes)];
+  report(`${name}: ${mib} MiB of data fit a machine, ${percent} % of its memory`);
+  await withMemdb(children, { durability: 'sync', nodes: 1, profileDirectory: undefined, setUp }, async (memdb) => {
+    const store = await FullStore.open(memdb, plan);
+    const limit = Number(plan.settings['storage.max_memory']);
+    for (const bytes of [limit / 2, plan.bytes]) {
+      await store.fill(bytes / plan.bytes);
+      // Until then, dead records still have room.
+      await store.overwrite(store.keys * SETTLING_SHARE);
+      const before = writtenBytes(memdb.pids[0]);
+      const churn = await store.overwrite(store.keys * MEASURED_SHARE);
+      const factor = (writtenBytes(memdb.pids[0]) - before) / (churn.writes * VALUE_BYTES);
+      const use = `${Math.round((100 * bytes) / limit)} % of storage.max_memory`;
+      report(`${name}, ${use}: ${churn.text}; ${factor.toFixed(1)} bytes to the disk for each byte of a value`);
+    }
+    await store.close();
+  });
+}
 
 interface Server extends Peer {
   readonly directory: string;
