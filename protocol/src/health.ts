@@ -342,3 +342,6 @@ function formatNodeList(numbers: readonly number[]): string {
   const more = numbers.length > LISTED_NODES_MAX ? ` and ${numbers.length - LISTED_NODES_MAX} more` : '';
   return `${numbers.length === 1 ? 'node' : 'nodes'} ${numbers.slice(0, LISTED_NODES_MAX).join(', ')}${more}`;
 }
+
+/** The body of a `ping` that asks whether the node can serve. */
+export const PROBE_BYTE = 0x3f;

@@ -43,7 +43,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly lamport: LamportClock;
   readonly store: Store;
   readonly held: HeldReplies;
-  readonly health: Pick<Health, 'isDiskHung' | 'roundTripMs'>;
+  readonly health: Pick<Health, 'isDiskHung' | 'roundTripMs' | 'stalledAmong'>;
   readonly telemetry: Telemetry;
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;

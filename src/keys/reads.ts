@@ -274,11 +274,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
   }
 
-  /** Whether a quorum has answered. A `quorumGet` also waits for the remaining replicas, until they are late. */
+  /** Whether a quorum has answered. A `quorumGet` also waits for the remaining replicas, until they are late or silent. */
   protected override hasEnoughAnswers(read: KeyRead): boolean {
     if (!read.isQuorum(read.answered)) return false;
-    const isAwaited = read.answers !== undefined && (read.queried & ~read.answered & ~read.failed) !== 0;
-    return !isAwaited || this.isLate(read, this.#options.turn.nowMs);
+    return read.answers === undefined || !this.awaitsAnswers(read, this.#options.turn.nowMs);
   }
 
   protected override onHedged(): void {

@@ -11,6 +11,7 @@ import {
   type Message,
   Opcode,
   textBytes,
+  viewOf,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Notices } from '../model/notices.js';
@@ -20,6 +21,7 @@ import type { Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { type ChannelPatternMatcher, Interests, TopicKind } from './interests.js';
+import { RecentChannels } from './recent-channels.js';
 import { StartGate } from './start-gate.js';
 
 export interface Listener {
@@ -38,6 +40,10 @@ export interface BrokerOptions {
   readonly isRestarted: boolean;
   /** Whether the cluster's format lets a node say that its messages have ended, and in which run it has published. */
   readonly hasEnds: () => boolean;
+  /** Whether the cluster's format lets a node say which new subscriptions may have missed its messages. */
+  readonly reportsMisses: () => boolean;
+  /** Asked while a peer's acknowledgement is awaited. */
+  readonly isSilent: (member: number) => boolean;
   readonly syncedLsn: () => number;
 }
 
@@ -50,7 +56,7 @@ export interface SubscriberSession extends ReplyTarget {
 }
 
 /** The way to a peer on which this node announces its subscriptions: its link, or a detour. */
-export type PublisherLink = Pick<PeerLink, 'send' | 'features' | 'generation'>;
+export type PublisherLink = Pick<PeerLink, 'send' | 'features' | 'generation'> & { readonly number?: number };
 
 type PeerTopicWatcher = (peer: SubscriberSession, topic: string, isListening: boolean) => void;
 
@@ -59,6 +65,8 @@ interface SubscribingPeer {
   readonly interests: Interests;
   /** `known` once its first update is complete, and `ended` once it has acknowledged the end of this node's messages. */
   state: 'announcing' | 'known' | 'ended';
+  /** The topics that the update which is arriving adds, and which may therefore have missed a message. */
+  readonly missed: string[];
 }
 
 /** A peer to which this node announces its pub/sub subscriptions. */
@@ -70,6 +78,8 @@ interface PublishingPeer {
    * connection.
    */
   known: number;
+  /** The last update that was confirmed without this peer, and when the first such one was; undefined once it has caught up. */
+  skipped?: { readonly change: number; readonly sinceMs: number } | undefined;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -115,7 +125,8 @@ export class Broker implements Notices {
   readonly #watchers: PeerTopicWatcher[] = [];
   #gapMs: number = Number.NEGATIVE_INFINITY;
   #lastUpdateNumber = 0;
-  #waiting: { readonly change: number; readonly done: () => void }[] = [];
+  #waiting: { readonly change: number; readonly done: (isByAll: boolean) => void }[] = [];
+  readonly #recent: RecentChannels = new RecentChannels();
   readonly #published: Counter;
 
   constructor(options: BrokerOptions) {
@@ -172,14 +183,17 @@ export class Broker implements Notices {
     this.#options.turn.wake();
   }
 
-  /** Calls `done` once all connected peers have acknowledged this node's current subscriptions; never synchronously. */
-  whenKnown(done: () => void): void {
+  /**
+   * Calls `done` once all connected peers have acknowledged this node's current subscriptions, or have gone silent; never
+   * synchronously. `isByAll` is false in the second case.
+   */
+  whenKnown(done: (isByAll: boolean) => void): void {
     this.#waiting.push({ change: this.#lastUpdateNumber + Number(this.#isUpdateDue), done });
     this.#options.turn.wake();
   }
 
-  /** Like `whenKnown`, and all that the connected peers have sent to this node's listeners by now has arrived. */
-  whenCaughtUp(done: () => void): void {
+  /** Like `whenKnown`, and all that the acknowledging peers have sent to this node's listeners by now has arrived. */
+  whenCaughtUp(done: (isByAll: boolean) => void): void {
     this.#isUpdateDue = true;
     this.whenKnown(done);
   }
@@ -237,6 +251,7 @@ export class Broker implements Notices {
       for (const one of topics) receivers += interests.counts.get(one) ?? 0;
     }
     this.#published.value++;
+    this.#recent.onPublished(message.channel, this.#options.turn.nowMs);
     const body = sessions.length === 0 ? NO_BYTES : encodeMessage(message);
     for (const session of sessions) this.#sendToSubscriberNode(session, PUBLISHED_MESSAGE_KIND, body);
     return receivers + this.#deliverToLocalListeners(topic, message);
@@ -311,9 +326,13 @@ export class Broker implements Notices {
   ): void {
     let subscriber = this.#subscribers.get(session.identity);
     if (subscriber !== undefined && subscriber.session.id > session.id) return;
-    if (subscriber?.session !== session) subscriber = { session, interests: new Interests(), state: 'announcing' };
+    if (subscriber?.session !== session)
+      subscriber = { session, interests: new Interests(), state: 'announcing', missed: [] };
     this.#subscribers.set(session.identity, subscriber);
-    subscriber.interests.decode(bytes, view, start, end, (topic, count) => {
+    const { missed, state } = subscriber;
+    const reportsMisses = state === 'known' && this.#options.reportsMisses();
+    subscriber.interests.decode(bytes, view, start, end, (topic, count, isNew) => {
+      if (isNew && reportsMisses) missed.push(topic);
       for (const watcher of this.#watchers) watcher(session, topic, count !== 0);
     });
     if (correlation === 0) {
@@ -326,10 +345,34 @@ export class Broker implements Notices {
     const isFirst = subscriber.state === 'announcing';
     const answer = [hasPublished || isRestarted, ...(isFirst && hasEnds() ? [hasPublished] : [])];
     session.inflight++;
-    replies.body(session, Opcode.interest, 0, correlation, Uint8Array.from(answer, Number));
+    const body = Buffer.concat([Uint8Array.from(answer, Number), this.#encodeMisses(missed.splice(0))]);
+    replies.body(session, Opcode.interest, 0, correlation, body);
     if (!isFirst) return;
     subscriber.state = 'known';
     if (this.#end !== undefined) this.#sendToSubscriberNode(session, END_KIND, this.#end);
+  }
+
+  /** Lists those of `topics` on which this node has lately published, each with the age of that message. */
+  #encodeMisses(topics: readonly string[]): Uint8Array {
+    const body = new BodyWriter();
+    for (const topic of topics) {
+      const ageMs = this.#recent.ageMsOf(topic, this.#options.turn.nowMs);
+      if (ageMs !== undefined) body.u32(ageMs).u32(topic.length).bytes(textBytes(topic));
+    }
+    return body.finish();
+  }
+
+  /** Tells the listeners that were confirmed from `sinceMs` on without a peer, if that has published for them since. */
+  #reportMisses(list: Uint8Array, sinceMs: number): void {
+    const body = new BodyReader('misses', list, viewOf(list), 0, list.length);
+    const struck = new Set<Listener>();
+    while (body.at < list.length) {
+      const [ageMs, topic] = [body.u32('age'), byteText(body.brief(body.u32('length'), 'topic'))];
+      if (this.#options.turn.nowMs - ageMs >= sinceMs)
+        for (const listener of this.listenersOf(topic)) struck.add(listener);
+    }
+    for (const listener of struck) listener.onGap();
+    this.#reportPossibleMessageLoss(false);
   }
 
   /** A peer has given up its connection, which this node may not have noticed. */
@@ -398,15 +441,17 @@ export class Broker implements Notices {
     }
   }
 
-  #onSubscriptionsAcknowledged(link: PublisherLink, changeBits: number, [inAnyRun, inThisRun]: Uint8Array): void {
+  #onSubscriptionsAcknowledged(link: PublisherLink, changeBits: number, answer: Uint8Array): void {
+    const [inAnyRun, inThisRun] = answer;
     const publisher = this.#publishers.get(link);
     if (publisher === undefined) return;
     // Until now that peer did not know this node's subscriptions, so messages may have been missed.
     if (publisher.known === -1) {
       const isOnlyThisRun = inThisRun !== undefined && this.#isFinished(publisher.uuid, publisher.generation - 1);
       this.#reportPossibleMessageLoss((isOnlyThisRun ? inThisRun : inAnyRun) !== 0);
-    }
+    } else if (publisher.skipped !== undefined) this.#reportMisses(answer.subarray(1), publisher.skipped.sinceMs);
     publisher.known = this.#lastUpdateNumber - ((this.#lastUpdateNumber - changeBits) & UPDATE_NUMBER_MASK);
+    if (publisher.known >= (publisher.skipped?.change ?? 0)) publisher.skipped = undefined;
     this.#options.turn.wake();
   }
 
@@ -444,14 +489,22 @@ export class Broker implements Notices {
       this.#changedTopics.clear();
       for (const link of this.#publishers.keys()) this.#sendSubscriptionUpdate(link, bodies);
     }
-    if (this.#waiting.length === 0 || !this.gate.isOpen) return;
-    const known = Math.min(
-      this.#lastUpdateNumber,
-      ...[...this.#publishers.values()].map((publisher) => publisher.known),
-    );
+    if (this.#waiting.length !== 0 && this.gate.isOpen) this.#confirm();
+  }
+
+  #confirm(): void {
+    const { isSilent, turn } = this.#options;
+    let known = this.#lastUpdateNumber;
+    for (const [{ number }, publisher] of this.#publishers)
+      if (publisher.known < this.#lastUpdateNumber && (number === undefined || !isSilent(number)))
+        known = Math.min(known, publisher.known);
     const confirmed = this.#waiting.filter(({ change }) => change <= known);
-    if (confirmed.length !== 0) this.#waiting = this.#waiting.slice(confirmed.length);
-    for (const { done } of confirmed) done();
+    if (confirmed.length === 0) return;
+    this.#waiting = this.#waiting.slice(confirmed.length);
+    const { change } = confirmed[confirmed.length - 1];
+    const skipped = [...this.#publishers.values()].filter((publisher) => publisher.known < change);
+    for (const publisher of skipped) publisher.skipped = { change, sinceMs: publisher.skipped?.sinceMs ?? turn.nowMs };
+    for (const { done } of confirmed) done(skipped.length === 0);
   }
 }
 

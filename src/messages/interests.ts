@@ -75,14 +75,15 @@ export class Interests {
     view: DataView,
     start: number,
     end: number,
-    onTopic?: (topic: string, count: number) => void,
+    onTopic?: (topic: string, count: number, isNew: boolean) => void,
   ): void {
     const body = new BodyReader('interests', bytes, view, start, end);
     while (body.at < end) {
       const count = body.u32('listeners');
       const topic = byteText(body.brief(body.u32('length'), 'topic'));
+      const isNew = count !== 0 && !this.counts.has(topic);
       this.set(topic, count);
-      onTopic?.(topic, count);
+      onTopic?.(topic, count, isNew);
     }
   }
 }

@@ -1,4 +1,5 @@
 import { Opcode, ownCopy } from '@memdb/protocol';
+import { StragglerTimer } from '../cluster/health/straggler-timer.js';
 import { WHILE_CONNECTED } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -11,10 +12,14 @@ export interface PeerQuestionsOptions {
   readonly telemetry: Telemetry;
   /** The links to the members that are reachable, and understand questions. */
   readonly peers: () => readonly PeerLink[];
+  /** Asked while a peer's answer is awaited. */
+  readonly isSilent: (member: number) => boolean;
 }
 
 /** How long an answer is awaited, beyond the round trip to the farthest peer. */
 const ANSWER_WAIT_MS = 500;
+/** Even a silent peer has so long, since a list that lacks its answer looks complete. */
+const SILENT_WAIT_MS = 200;
 const NO_ANSWER = new Uint8Array(0);
 
 /**
@@ -41,7 +46,7 @@ export class PeerQuestions {
 
   /** Calls `done` once with the answers, in the order of the peers' numbers. */
   ask(question: Uint8Array, done: (answers: Uint8Array[]) => void): void {
-    const { peers, timers } = this.#options;
+    const { peers, timers, isSilent } = this.#options;
     const links = peers();
     const answers: (Uint8Array | undefined)[] = links.map(() => undefined);
     const missing = new Set(links.filter((link) => !this.#late.has(link)));
@@ -49,7 +54,7 @@ export class PeerQuestions {
     const finish = (): void => {
       if (isOver) return;
       isOver = true;
-      timers.stop(timer);
+      timer.stop();
       for (const link of missing) this.#late.add(link);
       const given = answers.filter((answer) => answer !== undefined);
       this.#unanswered.value += links.length - given.length;
@@ -57,7 +62,10 @@ export class PeerQuestions {
     };
     const waitMs = ANSWER_WAIT_MS + Math.max(0, ...links.map(({ roundTrip }) => roundTrip.ms));
     // If this process was the slow one, the answers are waiting to be read.
-    const timer = timers.start(waitMs, () => timers.endOfTurn(finish));
+    const timer = new StragglerTimer(timers, waitMs, (isLast, waitedMs) => {
+      const answering = [...missing].filter(({ number }) => !isSilent(number));
+      if (isLast || (answering.length === 0 && waitedMs >= SILENT_WAIT_MS)) timers.endOfTurn(finish);
+    });
     for (const [at, link] of links.entries()) {
       link.requests.ask(Opcode.question, question, WHILE_CONNECTED, (answer) => {
         this.#late.delete(link);

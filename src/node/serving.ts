@@ -86,17 +86,25 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
   const capabilities = (): Capabilities => capabilitiesOf(node.topology === undefined ? 0 : formatOf(node.topology));
+  const isSilent = (member: number): boolean => {
+    const health = cluster()?.replication.health;
+    health?.expect(member);
+    return health?.isSilent(member) === true;
+  };
   const broker = new Broker({
+    isSilent,
     replies,
     turn,
     timers,
     telemetry,
     matches: matchesGlob,
     isRestarted: identity.generation > 1,
+    reportsMisses: () => capabilities().quickSilence,
     hasEnds: () => capabilities().orderlyEnds,
     syncedLsn: () => store.syncedLsn,
   });
   const questions = new PeerQuestions({
+    isSilent,
     replies,
     timers,
     telemetry,

@@ -4,7 +4,7 @@ import { THRESHOLDS } from '../cluster/health/thresholds.js';
 export interface Network {
   /** Whether `from` can dial `to`, and gets its answers. */
   reaches(from: number, to: number): boolean;
-  isDiskHung(member: number): boolean;
+  isDiskStalled(member: number): boolean;
   /** Infinite if one of the two is dead. `isWary`: stalls that have just ended count too. */
   roundTripMs(one: number, other: number, isWary: boolean): number;
 }
@@ -33,7 +33,8 @@ export function findPaths(
 ): Paths {
   const fit = replicas.filter(
     (one) =>
-      !network.isDiskHung(one) && isMajority((other) => network.reaches(one, other) && !network.isDiskHung(other)),
+      !network.isDiskStalled(one) &&
+      isMajority((other) => network.reaches(one, other) && !network.isDiskStalled(other)),
   );
   const hops = new Map(replicas.map((one) => [one, firstHopsFrom(one, replicas, network)]));
   const getsTo = (from: number, to: number): boolean => hops.get(from)?.has(to) === true;

@@ -1,6 +1,7 @@
 import { FRAME_HEADER_BYTES, TraceAbout } from '@memdb/protocol';
 import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Turn } from '../ports/turn.js';
 import { type RequestDeadlines, timeoutOnWire } from '../requests/deadlines.js';
@@ -21,6 +22,7 @@ const HEDGE_EXTRA_MS = 20;
 
 export interface QuorumReadsOptions extends QuorumRequestsOptions {
   readonly zones: Zones;
+  readonly health: Pick<Health, 'stalledAmong'>;
   readonly deadlines: RequestDeadlines;
   readonly replies: Replies;
   readonly turn: Turn;
@@ -165,7 +167,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
    * Starts or restarts a read by querying the replicas of the current topology epoch. Earlier answers are discarded.
    */
   protected start(read: R): void {
-    const { sets, turn } = this.#options;
+    const { sets, health, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
     const { members, selfIndex } = set;
     read.set = set;
@@ -180,6 +182,8 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       return;
     }
     if (asksSelf) read.queried |= 1 << selfIndex;
+    const prompt = alive & ~health.stalledAmong(members);
+    if (!read.queriesAllReplicas && read.isQuorum(prompt)) alive = prompt;
     const preference = this.replicasToAsk(read.partition);
     for (let place = 0; place < preference.length && this.#needsMoreReplicas(read); place++) {
       const at = members.indexOf(preference[place]);
@@ -246,12 +250,18 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     for (const read of this.all()) {
       const lost = read.leftOut | (read.failed & ~read.done);
       if (this.#options.deadlines.isOverdue(read, read.set, lost) || read.target?.closed === true) this.expire(read);
-      else if (this.isLate(read, nowMs)) this.#contactRemainingReplicas(read);
+      else if (this.#isLate(read, nowMs)) this.#contactRemainingReplicas(read);
     }
   }
 
+  /** Whether a replica that was asked may yet answer, and is worth waiting for. */
+  protected awaitsAnswers(read: R, nowMs: number): boolean {
+    const stalled = this.#options.health.stalledAmong(read.set.members);
+    return (read.queried & ~read.answered & ~read.failed & ~stalled) !== 0 && !this.#isLate(read, nowMs);
+  }
+
   /** Whether the replicas that were asked should have answered by now, given how far they are. */
-  protected isLate(read: R, nowMs: number): boolean {
+  #isLate(read: R, nowMs: number): boolean {
     const waitedMs = nowMs - read.requestedMs;
     if (waitedMs <= READ_HEDGE_MS) return false;
     return waitedMs > (read.isRepairing ? 2 : 1) * HEDGE_ROUND_TRIPS * this.roundTripMsOf(read) + HEDGE_EXTRA_MS;

@@ -2,8 +2,15 @@ import { Consistency, capabilitiesOf } from '@memdb/protocol';
 import { isQuorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Health } from '../cluster/health/health.js';
+import { type ReplyError, refusal } from '../requests/replies.js';
 import type { Paths } from './paths.js';
 import { findPaths } from './paths.js';
+
+const CUT_OFF: ReplyError = refusal('unavailable', 'this node hears no majority of its replicas; try another node');
+const DISK_STALLED: ReplyError = refusal(
+  'unavailable',
+  'the disk of this node does not finish a sync; try another node',
+);
 
 export interface ReachOptions {
   readonly self: number;
@@ -61,7 +68,7 @@ export class Reach {
   /** Like `needsRelay`, for a plain request. One at consistency `one` needs nothing but the disk of this node. Hot path. */
   needsRelayAt(consistency: number, set: ReplicaSet): boolean {
     const { self, health } = this.#options;
-    return (consistency !== Consistency.one || health.isDiskHung(self)) && this.needsRelay(set);
+    return (consistency !== Consistency.one || health.isDiskStalled(self)) && this.needsRelay(set);
   }
 
   /** Those of `replicas` that are worth asking to coordinate a plain request, in the same order. */
@@ -72,6 +79,16 @@ export class Reach {
       (member) => fit.includes(member) && this.#options.health.reaches(this.#options.self, member),
     );
     return reached.length === 0 ? replicas : reached;
+  }
+
+  /** Answers a client's probe: why the client is better off at another node, or undefined if it is not. */
+  onProbe(): ReplyError | undefined {
+    const { self, sets, health } = this.#options;
+    const own = sets.sets.filter(({ coordinates }) => coordinates);
+    if (own.length === 0 || !capabilitiesOf(sets.format).quickSilence) return undefined;
+    health.stayAlert();
+    if (!own.some((set) => this.hearsMajorityOf(set))) return CUT_OFF;
+    return health.isDiskStalled(self) && own.some((set) => this.needsRelay(set)) ? DISK_STALLED : undefined;
   }
 
   /** Whether enough replicas answer this node, whatever their disks do. */

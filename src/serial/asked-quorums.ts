@@ -52,6 +52,8 @@ class Waiter extends PerRequestReplyTarget {
   wanted: SerialState | undefined = undefined;
   /** The epoch of the poll that is under way; 0 if none is. */
   polledEpoch = 0;
+  /** The replicas that have yet to answer that poll, as bits. */
+  awaited = 0;
   polls = 0;
   repairAtMs: number = Number.POSITIVE_INFINITY;
   #isDirty = false;
@@ -160,11 +162,13 @@ export class AskedQuorums {
   /** Fails the requests that are overdue, and polls again for the others. */
   sweep(): void {
     const { coordinator, repair } = this.#options;
-    const { sets, deadlines, turn } = coordinator.options;
+    const { sets, deadlines, health, turn } = coordinator.options;
     for (const waiter of [...this.#waiters]) {
       const { request, name, wanted } = waiter;
       const set = sets.ofHash(name.hash);
       const [alive, quorum] = [coordinator.reachable(set), waiter.quorumIn(set)];
+      const prompt = alive & ~health.stalledAmong(set.members);
+      if ((waiter.awaited & prompt) === 0 && isQuorum(set, prompt, quorum)) waiter.polledEpoch = 0;
       if (waiter.closed || deadlines.isOverdue(request, set))
         this.#fail(waiter, request.isWrite ? NOT_AT_ALL_REPLICAS : READ_TIMEOUT);
       else if (!isQuorum(set, alive, quorum)) {
@@ -195,19 +199,20 @@ export class AskedQuorums {
     const set = sets.ofHash(hash);
     const states: (SerialState | undefined)[] = set.members.map(() => undefined);
     const poll = ++waiter.polls;
-    let awaited = coordinator.reachable(set);
+    const asked = coordinator.reachable(set);
+    waiter.awaited = asked;
     waiter.polledEpoch = epoch;
     const onAnswer = (at: number, answer: SerialAnswer | undefined): void => {
       if (poll !== waiter.polls || sets.epoch !== epoch || !this.#waiters.has(waiter)) return;
-      awaited &= ~(1 << at);
+      waiter.awaited &= ~(1 << at);
       if (answer?.kind === 'state') states[at] = ownSerialState(answer.state);
-      if (awaited === 0) waiter.polledEpoch = 0;
-      this.#judge(waiter, set, states, awaited);
+      if (waiter.awaited === 0) waiter.polledEpoch = 0;
+      this.#judge(waiter, set, states, waiter.awaited);
       turn.wake();
     };
     const body = encodeSerialRead({ namespace, key });
     for (const [at, member] of set.members.entries()) {
-      if ((awaited & (1 << at)) === 0) continue;
+      if ((asked & (1 << at)) === 0) continue;
       if (at === set.selfIndex)
         acceptor.read(namespace, hash, key, (answer) => onAnswer(at, isReplyError(answer) ? undefined : answer));
       else {

@@ -17,10 +17,10 @@ export const PREFETCH_STORED_KEYS_MIN = 20_000;
 export const SESSION_STALL_MS = 30_000;
 
 /**
- * How often to send a keep-alive to a peer while a large frame from it is still arriving. Shorter than the peer's ping
- * interval (`link-watch.ts`).
+ * How often to send a keep-alive to a peer while a large frame from it is still arriving. The peer would otherwise soon take
+ * this node for silent (`silence.ts`).
  */
-export const SLOW_FRAME_KEEPALIVE_MS = 250;
+export const SLOW_FRAME_KEEPALIVE_MS = 20;
 
 /** How often connections are checked for timeouts and stalls. */
 export const SESSION_SWEEP_MS = 500;

@@ -65,7 +65,7 @@ class Reading {
       lamport: { current: 10 },
       sets: new ReplicaSets(topology, 1),
       zones: { nearestReplicas: () => replicas.subarray(0, 3) },
-      health: { isDiskHung: () => false, roundTripMs: () => 0 },
+      health: { isDiskHung: () => false, roundTripMs: () => 0, stalledAmong: () => 0 },
       links: [undefined, undefined, ...this.replicas],
       reachable: (member: number) => this.replicas[member - 2].isUp,
       replies: testReplies(),

@@ -37,7 +37,7 @@ function clusterOf(size: number, links: number, hung: number) {
   const isMajority = (counts: (member: number) => boolean) => 2 * replicas.filter(counts).length > size;
   const isFit = (one: number) => one !== hung && isMajority((other) => other !== hung && reaches(one, other));
   const paths = replicas.map((self) =>
-    findPaths(self, replicas, isMajority, { reaches, isDiskHung: (one) => one === hung, roundTripMs: () => 0 }),
+    findPaths(self, replicas, isMajority, { reaches, isDiskStalled: (one) => one === hung, roundTripMs: () => 0 }),
   );
   const factsAt = (self: number, holder: number): KeyFacts => ({
     ...STILL,
@@ -180,7 +180,7 @@ test('the first replica that may propose claims the database of a failed holder,
 test('a key leaves a holder that is far from the majority, and no wish takes it there', (t) => {
   const choose = (roundTripsMs: number[], self: number, holder: number, wishes = {}) => {
     const roundTripMs = (one: number, other: number) => (one === other ? 0 : roundTripsMs[one + other - 3]);
-    const network = { reaches: () => true, isDiskHung: () => false, roundTripMs };
+    const network = { reaches: () => true, isDiskStalled: () => false, roundTripMs };
     const paths = findPaths(self, [1, 2, 3], (counts) => [1, 2, 3].filter(counts).length > 1, network);
     const { proposer, reason } = chooseProposer({
       ...STILL,

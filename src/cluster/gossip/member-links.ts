@@ -142,7 +142,7 @@ export class MemberLinks {
     if (link.generation !== 0 || compareRuns(held, peer) !== 0) return;
     link.generation = peer.generation;
     this.#options.events.onUp(link, peer);
-    this.#setReachable(number, !this.peers.of(number).isSilent);
+    this.#setReachable(number, !this.peers.of(number).isUnreachable);
   }
 
   /** Pings idle links, marks the members that do not answer as unreachable, and times requests out. Called every `TICK_MS`. */
@@ -164,7 +164,7 @@ export class MemberLinks {
         this.enableLinkIfPeerAdmitted(number);
       },
       onDown: (link, reason) => {
-        this.peers.of(number).isSilent = false;
+        this.peers.of(number).isUnreachable = false;
         if (link.generation !== 0) {
           link.generation = 0;
           events.onDown(link, reason);
@@ -200,11 +200,11 @@ export class MemberLinks {
   #onLinkResponsivenessChanged(link: PeerLink, nowMs: number): void {
     const { telemetry } = this.#options.context;
     if (link.generation === 0) return;
-    const { isSilent } = this.peers.of(link.number);
-    if (isSilent) {
+    const { isUnreachable } = this.peers.of(link.number);
+    if (isUnreachable) {
       telemetry.log('warn', 'member-silent', { member: link.number, silentMs: Math.round(nowMs - link.heardMs) });
     } else telemetry.log('info', 'member-answers-again', { member: link.number });
-    this.#setReachable(link.number, !isSilent);
+    this.#setReachable(link.number, !isUnreachable);
   }
 
   #setReachable(number: number, reachable: boolean): void {

@@ -5,6 +5,8 @@ export const DiskState = {
   /** The log has run out of prepared files, and makes the next one. */
   preparing: 1,
   hung: 2,
+  /** A sync takes unusually long, but does not count as hung yet. */
+  stalled: 3,
 } as const;
 
 /** What a node says of itself, in the frame `vitals`. */

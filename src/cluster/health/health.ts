@@ -6,6 +6,7 @@ import type { PeerLink } from '../links/peer-link.js';
 import { DiskState, decodeReport, encodeReport, type HealthReport } from './health-report.js';
 import { PauseAwareClock } from './pause-aware-clock.js';
 import { type Caller, Mark, type PeerRecords, Progress } from './peer-record.js';
+import { Patience } from './silence.js';
 import { THRESHOLDS } from './thresholds.js';
 
 type Stream = { readonly idle: boolean; readonly isRefused: boolean; readonly acknowledgedLsn: number };
@@ -31,7 +32,7 @@ export interface HealthOptions {
   readonly turn: Turn;
   readonly reachable: (member: number) => boolean;
   readonly requestTimeoutMs: () => number;
-  /** Called in a sweep for each member that has gone silent. */
+  /** Called in a sweep for each peer that has gone silent, or whose disk has stalled. */
   readonly onSilent: (member: number) => void;
 }
 
@@ -49,6 +50,8 @@ export class Health {
   doAllWork = true;
   /** For how long the running sync of the log has taken; 0 without one. */
   syncMs = 0;
+  /** The setting `cluster.silent_after`. */
+  silentAfterMs: number = THRESHOLDS.silentAfterMs;
   readonly peers: PeerRecords;
   readonly clock: PauseAwareClock = new PauseAwareClock(SWEEP_INTERVAL_MS);
   readonly #options: HealthOptions;
@@ -59,6 +62,9 @@ export class Health {
   #sweptVersion = 0;
   #faults: Faults | undefined;
   readonly #sync: Mark = new Mark();
+  readonly #syncPatience: Patience = new Patience(THRESHOLDS.hungAfterMs);
+  /** Whether `expect` or `stayAlert` was called since the last sweep. */
+  #isAlert = false;
   readonly #logFile: Mark = new Mark();
   #lastPausesMs: readonly number[] = [-THRESHOLDS.busyForMs, -THRESHOLDS.busyForMs];
 
@@ -91,6 +97,12 @@ export class Health {
 
   isDiskHung(member: number): boolean {
     return this.reportOf(member)?.disk === DiskState.hung;
+  }
+
+  /** Whether a member's disk hangs, or has just begun to. */
+  isDiskStalled(member: number): boolean {
+    const disk = this.reportOf(member)?.disk;
+    return disk === DiskState.stalled || disk === DiskState.hung;
   }
 
   /** Whether a member has had no bad link or disk lately. Hot path. */
@@ -137,7 +149,7 @@ export class Health {
     const heard = members.filter((member) => this.reportOf(member) !== undefined);
     const living = new Set(members.filter((member) => heard.some((other) => this.reaches(other, member))));
     const faulty = heard.filter(
-      (member) => this.isDiskHung(member) || (member === self && 2 * living.size <= members.length),
+      (member) => this.isDiskStalled(member) || (member === self && 2 * living.size <= members.length),
     );
     const stalling: number[][] = [];
     for (const from of heard) {
@@ -166,21 +178,50 @@ export class Health {
   isAnswering(member: number): boolean {
     const { links, turn, reachable } = this.#options;
     const link = links[member];
-    const isBusy = this.peers.of(member).report?.isBusy === true && link !== undefined && link.generation !== 0;
+    const { report, silence } = this.peers.of(member);
+    if (link !== undefined && silence.lasts(link)) return false;
+    const isBusy = report?.isBusy === true && link !== undefined && link.generation !== 0;
     if (isBusy && turn.nowMs - link.heardMs < THRESHOLDS.busyUnresponsiveAfterMs) return true;
     return reachable(member) && !this.hasStoppedAnswering(member);
   }
 
-  /** Whether requests should do without a member if they can, although it may still count as reachable. Hot path. */
+  /** Whether requests should not wait for a peer's answer, although it may still count as reachable. Hot path. */
   isSilent(member: number): boolean {
     const { self, sets } = this.#options;
     return member !== self && capabilitiesOf(sets.format).quickSilence && !this.isAnswering(member);
+  }
+
+  /** Like `isSilent`, for an answer that needs a sync. That may also be this node's own. Hot path. */
+  isStalled(member: number): boolean {
+    return (
+      this.isSilent(member) || (this.isDiskStalled(member) && capabilitiesOf(this.#options.sets.format).quickSilence)
+    );
+  }
+
+  /** Those of `members` that were stalled peers at the last sweep, and still are, as bits. Hot path. */
+  stalledAmong(members: readonly number[]): number {
+    let mask = 0;
+    for (let at = 0; at < members.length; at++)
+      if (this.peers.of(members[at]).isLeft && this.isStalled(members[at])) mask |= 1 << at;
+    return mask;
+  }
+
+  /** Says that something waits for a member's answer. The node then finds out quickly if that goes silent, even while it rests. */
+  expect(member: number): void {
+    this.peers.of(member).silence.isAwaited = true;
+    this.stayAlert();
+  }
+
+  /** Ends the rest of this node, so that it watches its partners. */
+  stayAlert(): void {
+    this.#isAlert = capabilitiesOf(this.#options.sets.format).quickSilence;
   }
 
   hasStoppedAnswering(member: number): boolean {
     const { links, turn } = this.#options;
     const { unresponsiveAfterMs, roundTrips } = THRESHOLDS;
     const link = links[member];
+    if (link !== undefined && this.peers.of(member).silence.lasts(link)) return true;
     if (link === undefined || turn.nowMs - link.heardMs < unresponsiveAfterMs) return false;
     const { owingMs, owingHeardMs } = this.peers.of(member);
     const travelMs = roundTrips * link.roundTrip.ms;
@@ -201,6 +242,7 @@ export class Health {
   /** Call at each sweep for a peer that owes the answers to so many bytes of requests. */
   onAwaited(member: number, bytes: number): void {
     const [link, peer] = [this.#options.links[member], this.peers.of(member)];
+    this.expect(member);
     const isCounted = peer.owingHeardMs === link?.heardMs && bytes < THRESHOLDS.backlogBytes;
     peer.owingMs = isCounted ? peer.owingMs + SWEEP_INTERVAL_MS : 0;
     peer.owingHeardMs = link?.heardMs ?? 0;
@@ -238,9 +280,9 @@ export class Health {
     this.refresh();
   }
 
-  /** Whether no report has changed since the last sweep began, and no living member has a fault. */
+  /** Whether no report has changed since the last sweep began, no answer is expected, and no living member has a fault. */
   get isCalm(): boolean {
-    return this.version === this.#sweptVersion && this.#currentFaults.faulty.size === 0;
+    return !this.#isAlert && this.version === this.#sweptVersion && this.#currentFaults.faulty.size === 0;
   }
 
   sweep(monotonicMs: number, intervalMs: number): void {
@@ -251,6 +293,10 @@ export class Health {
     if (pausedMs + 1.5 * SWEEP_INTERVAL_MS > THRESHOLDS.pauseMs)
       this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
     if (pausedMs > THRESHOLDS.unresponsiveAfterMs) this.peers.of(this.#options.self).damping.onFrozen();
+    this.#isAlert = false;
+    this.#syncPatience.fade(clock.nowMs - before);
+    if (capabilitiesOf(this.#options.sets.format).quickSilence)
+      this.#listenForSilence(intervalMs === SWEEP_INTERVAL_MS, clock.nowMs - before);
     this.refresh();
     const { faulty, stalling } = this.#currentFaults;
     for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);
@@ -268,13 +314,26 @@ export class Health {
     this.#announceSilentMembers();
   }
 
+  #listenForSilence(isWorking: boolean, elapsedMs: number): void {
+    const { links, sets, turn } = this.#options;
+    for (const link of links) {
+      if (link === undefined) continue;
+      const { silence, report } = this.peers.of(link.number);
+      silence.patience.fade(elapsedMs);
+      const limitMs = Math.max(this.silentAfterMs, report?.isBusy === true ? silence.patience.ms : 0);
+      silence.sweep(link, turn.nowMs, isWorking && sets.partners.has(link.number), limitMs);
+    }
+  }
+
   #announceSilentMembers(): void {
     for (const link of this.#options.links) {
       if (link === undefined) continue;
       const peer = this.peers.of(link.number);
       const { isLeft } = peer;
-      peer.isLeft = this.isSilent(link.number);
-      if (peer.isLeft && !isLeft) this.#options.onSilent(link.number);
+      peer.isLeft = this.isStalled(link.number);
+      if (!peer.isLeft || isLeft) continue;
+      this.#options.onSilent(link.number);
+      this.#options.turn.wake();
     }
   }
 
@@ -284,7 +343,9 @@ export class Health {
     const { nowMs } = this.clock;
     const timeoutMs = requestTimeoutMs();
     const record = this.peers.of(self);
-    this.syncMs = this.#sync.stillMs(store.syncBeganMs || undefined, nowMs);
+    const syncMs = this.#sync.stillMs(store.syncBeganMs || undefined, nowMs);
+    if (syncMs < this.syncMs) this.#syncPatience.onDelay(this.syncMs + SWEEP_INTERVAL_MS);
+    this.syncMs = syncMs;
     const storedMs = record.stored.stillMs(store.durableLsn < store.lastLsn ? store.durableLsn : undefined, nowMs);
     this.doAllWork = Math.max(this.syncMs, storedMs) < timeoutMs;
     record.progress = this.doAllWork ? Progress.works : store.isDiskFull ? Progress.refuses : Progress.hangs;
@@ -298,8 +359,7 @@ export class Health {
       if (!isReached) unreached.push(link.number);
       if (ms !== 0) roundTrips.push([link.number, ms]);
     }
-    const isPreparing = this.#logFile.stillMs(store.awaitsLogFile ? 0 : undefined, nowMs) > THRESHOLDS.preparingAfterMs;
-    const disk = DiskState[this.syncMs > THRESHOLDS.hungAfterMs ? 'hung' : isPreparing ? 'preparing' : 'working'];
+    const disk = this.#judgeOwnDisk();
     const [own, isBusy] = [this.#own, nowMs - this.#lastPausesMs[0] < THRESHOLDS.busyForMs];
     if (
       disk !== own.disk ||
@@ -315,6 +375,16 @@ export class Health {
       if (link?.peer !== undefined) this.#send(link.peer, link);
       if (caller !== undefined) this.#send(caller.session, caller);
     }
+  }
+
+  #judgeOwnDisk(): number {
+    const { store, sets } = this.#options;
+    const { preparingAfterMs, stalledAfterSilences, hungAfterMs } = THRESHOLDS;
+    const isPreparing = this.#logFile.stillMs(store.awaitsLogFile ? 0 : undefined, this.clock.nowMs) > preparingAfterMs;
+    if (this.syncMs > hungAfterMs) return DiskState.hung;
+    if (isPreparing) return DiskState.preparing;
+    const isStalled = this.syncMs >= Math.max(stalledAfterSilences * this.silentAfterMs, this.#syncPatience.ms);
+    return isStalled && capabilitiesOf(sets.format).quickSilence ? DiskState.stalled : DiskState.working;
   }
 
   #measure(link: PeerLink, isReached: boolean): number {
@@ -341,7 +411,7 @@ export class Health {
     }
     const isLinked = link.isUp && link.generation !== 0;
     const disk = this.reportOf(number)?.disk ?? DiskState.working;
-    const owes = isLinked && (disk === DiskState.hung || (disk === DiskState.working && stream?.idle === false));
+    const owes = isLinked && (disk === DiskState.hung || (disk !== DiskState.preparing && stream?.idle === false));
     // A long record on a slow link is acknowledged only at its end. What is sent again after a refusal is no progress.
     const isOnItsWay = link.retainedBytes !== 0 && stream?.isRefused !== true;
     const position = (stream?.acknowledgedLsn ?? 0) + (isOnItsWay ? link.takenBytes : 0);

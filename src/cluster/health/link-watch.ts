@@ -27,9 +27,9 @@ export class UnresponsiveLinkDetector {
       if (link.unansweredPingSinceMs !== 0)
         link.unansweredPingSinceMs = Math.min(nowMs, link.unansweredPingSinceMs + pausedMs);
       const unansweredMs = link.unansweredPingSinceMs === 0 ? 0 : nowMs - link.unansweredPingSinceMs;
-      const [peer, isSilent] = [this.peers.of(link.number), unansweredMs >= THRESHOLDS.silentAfterMs];
-      if (isSilent !== peer.isSilent) {
-        peer.isSilent = isSilent;
+      const [peer, isUnreachable] = [this.peers.of(link.number), unansweredMs >= THRESHOLDS.unreachableAfterMs];
+      if (isUnreachable !== peer.isUnreachable) {
+        peer.isUnreachable = isUnreachable;
         onChanged(link);
       }
       if (unansweredMs >= THRESHOLDS.redialAfterMs) link.reset(`silent for ${Math.round(nowMs - link.heardMs)} ms`);

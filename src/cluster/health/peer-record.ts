@@ -1,6 +1,7 @@
 import { FlapDamping } from './flap-damping.js';
 import type { HealthReport } from './health-report.js';
 import { LinkProbe } from './link-probe.js';
+import { Silence } from './silence.js';
 
 /** What a member has done for a whole `limits.request_timeout`. Each is worse than the one before. */
 export const Progress = { works: 0, refuses: 1, hangs: 2, gone: 3 } as const;
@@ -35,8 +36,9 @@ export class PeerRecord {
   /** The handshake of the connection on which it has said that it stops. */
   goodbye: object | undefined;
   /** Whether it has left a ping unanswered for so long that it counts as unreachable. */
-  isSilent = false;
-  /** Whether requests have been told that it has gone silent, and it has not answered since. */
+  isUnreachable = false;
+  readonly silence: Silence = new Silence();
+  /** Whether requests have been told to do without it, and it has not recovered since. */
   isLeft = false;
   /** For how long it has owed an answer and sent nothing, since it was heard at `owingHeardMs`. */
   owingMs = 0;

@@ -4,6 +4,8 @@
  */
 export const THRESHOLDS = {
   // The silence of a peer. Routing gives up on it before requests do.
+  /** The default of `cluster.silent_after`: a working node routes around it. A distant peer has `roundTrips` more. */
+  silentAfterMs: 80,
   /** It is pinged, when it owes an answer and when it does not. */
   pingOwingAfterMs: 80,
   pingIdleAfterMs: 300,
@@ -13,8 +15,8 @@ export const THRESHOLDS = {
   /** So many bytes on their way explain a delay. */
   backlogBytes: 262_144,
   /** It has not answered a ping, and quorums do without it. */
-  silentAfterMs: 800,
-  /** It has said that it is busy, and gets no further operations either. Its successor will only have more to do. */
+  unreachableAfterMs: 800,
+  /** It has said that it is busy, and gets twice its longest recent pause, but no more than this. Its successor will only have more to do. */
   busyUnresponsiveAfterMs: 1800,
   /** The connection that it has dialled no longer counts, if it does not answer either. */
   callerGoneAfterMs: 2000,
@@ -46,7 +48,9 @@ export const THRESHOLDS = {
   fullForMs: 500,
   /** The log has had no prepared file. */
   preparingAfterMs: 500,
-  /** A sync runs: the node proposes no longer, and then it is not ready. */
+  /** A sync runs for so many times `cluster.silent_after`, and twice as long as recent ones: the node leaves its work to others. */
+  stalledAfterSilences: 1.5,
+  /** It still runs: deletions and purges do without the node, and then the node is not ready. */
   hungAfterMs: 1500,
   unreadyAfterMs: 5000,
 

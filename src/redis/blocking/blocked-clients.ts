@@ -132,8 +132,9 @@ export class BlockedClients {
         this.#silenceMs = turn.nowMs;
         resolve();
       });
-      broker.whenCaughtUp(() => {
+      broker.whenCaughtUp((isByAll) => {
         timers.stop(timer);
+        if (!isByAll) this.#silenceMs = turn.nowMs;
         resolve();
       });
     });

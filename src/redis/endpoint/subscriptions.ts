@@ -94,7 +94,7 @@ export class Subscriptions implements Listener {
       throw new RedisError(`ERR a connection has ${limit}; a pattern covers many keys`);
     }
     // A watch that begins without a link to some node would end with a gap.
-    if (!broker.gate.isOpen) await new Promise<void>((resolve) => broker.whenKnown(resolve));
+    if (!broker.gate.isOpen) await new Promise<void>((resolve) => broker.whenKnown(() => resolve()));
     try {
       await Promise.all(watches.map(async (watch) => watch.take(await this.#options.database.watch(watch.request()))));
       await Promise.all(wanted.map(({ keyspace }) => keyspace && notifications.add(keyspace)));
@@ -104,7 +104,7 @@ export class Subscriptions implements Listener {
     }
     const topics = wanted.filter(({ hearsMessages }) => hearsMessages).map(({ topic }) => topic);
     for (const topic of topics) broker.listen(topic, this);
-    if (topics.length !== 0) await new Promise<void>((resolve) => broker.whenKnown(resolve));
+    if (topics.length !== 0) await new Promise<void>((resolve) => broker.whenKnown(() => resolve()));
     // They are sent here and not as the reply, so that no message can come before them.
     subscriber.push(new Pushes(wanted.map((subscription) => this.#confirm(kind, subscription))));
     if (subscriber.closed) this.clear();

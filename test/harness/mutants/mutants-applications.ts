@@ -110,7 +110,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     why: 'A node whose disk hangs keeps the requests at consistency one.',
     workload: 'every-call',
     file: 'dist/src/replicas/reach.js',
-    find: '|| health.isDiskHung(self)) && this.needsRelay(set)',
+    find: '|| health.isDiskStalled(self)) && this.needsRelay(set)',
     replace: ') && this.needsRelay(set)',
   },
 ];

@@ -75,7 +75,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     name: 'silence-not-noticed',
     why: 'A peer counts as reachable until its connection breaks.',
     file: 'dist/src/cluster/gossip/member-links.js',
-    find: 'this.#setReachable(link.number, !isSilent);',
+    find: 'this.#setReachable(link.number, !isUnreachable);',
     replace: '',
     workload,
   },
