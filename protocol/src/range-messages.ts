@@ -8,7 +8,7 @@ import type { OutgoingBuffer } from './outgoing-buffer.js';
 /** In an atomic database the request is the argument of this command, and the page its reply. */
 export const RANGE_COMMAND = 'memdb.range';
 export const RANGE_ROWS_MAX = 1000;
-/** A page takes no further row once it has this many bytes. */
+/** The names and values of a page take no more, unless it has only one row. */
 export const RANGE_PAGE_BYTES: number = 1024 * 1024;
 export const DELIMITER_BYTES_MAX = 64;
 /** A position is one byte longer than the longest name. */
@@ -50,6 +50,11 @@ const PageFlag = { next: 1, building: 2 } as const;
 const [REQUEST_FIXED_BYTES, PAGE_FIXED_BYTES, ROW_FIXED_BYTES] = [4, 4, 8];
 /** As the length of a bound. */
 const NO_BOUND = 0xffffffff;
+
+/** Whether a page whose names and values have `pageBytes` takes a further row. Otherwise that begins the next page. Hot path. */
+export function fitsRangePage(pageBytes: number, rowBytes: number): boolean {
+  return pageBytes === 0 || pageBytes + rowBytes <= RANGE_PAGE_BYTES;
+}
 
 export function boundBytes(bound: string): number {
   return 4 + (bound === ABOVE_ALL_NAMES ? 0 : bound.length);

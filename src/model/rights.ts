@@ -1,4 +1,4 @@
-import { keyPrefixOf } from '@memdb/protocol';
+import { keyPrefixOf, textBytes } from '@memdb/protocol';
 
 import {
   DATABASE_PREFIX_BYTES,
@@ -194,6 +194,32 @@ export class Rights {
         this.#lacks('use database 0, which holds the counters')
       );
     return this.#lacks(`${access} the counter ${quoted(bytes.subarray(start, start + length))}`);
+  }
+
+  /** For a listing of the keys with a stored prefix, or of counters: whether it could show nothing. */
+  missingPrefix(isCounter: boolean, prefix: Uint8Array): string | undefined {
+    const database = isCounter ? 0 : databaseOfBytes(prefix, 0, prefix.length);
+    const name = prefix.subarray(database === 0 ? 0 : DATABASE_PREFIX_BYTES);
+    // Without a name it is a listing of all that the key may read. With a part of a database's prefix, that may be anywhere.
+    if (name.length === 0 || (!isCounter && database === 0 && name[0] === 0xff)) return undefined;
+    const list = database === 0 ? this.#ownNames : undefined;
+    if (list === undefined && !this.allowsDatabase(database)) return this.missingDatabase(database);
+    const overlaps = (own: Uint8Array): boolean => own.every((byte, at) => at >= name.length || name[at] === byte);
+    return (list ?? this.#readable).all.some(overlaps) ? undefined : this.#lacksNames('begin with', name);
+  }
+
+  /** The refusal of a range that has no name that the key may read. */
+  lacksRange({ prefix, from }: { readonly prefix: string; readonly from: string }): string {
+    return prefix === ''
+      ? this.#lacksNames('lie in this range from', textBytes(from))
+      : this.#lacksNames('begin with', textBytes(prefix));
+  }
+
+  #lacksNames(relation: string, name: Uint8Array): string {
+    const { application } = this.grants;
+    const hint =
+      application === undefined ? '' : `; the names of its application begin with "${keyPrefixOf(application)}"`;
+    return this.#lacks(`read any of the names that ${relation} ${quoted(name)}${hint}`);
   }
 
   missingChannel(access: Access, name: Uint8Array): string | undefined {

@@ -2,6 +2,7 @@ import { capabilitiesOf, decodeRangeRequest, isAtomicDatabase } from '@memdb/pro
 import type { Inspection } from '../inspection/inspection.js';
 import { RANGE_OF_ATOMIC_DATABASE, RANGES_NOT_ENABLED } from '../keys/ranges/errors.js';
 import { readablePrefixesOf } from '../keys/ranges/range-page.js';
+import { isBeyondRights } from '../model/ordered-names/range-parts.js';
 import type { ErrorBoundary } from '../requests/error-boundary.js';
 import type { ReplyError } from '../requests/replies.js';
 import type { Request } from '../requests/request.js';
@@ -21,7 +22,7 @@ export interface RangeRequestsOptions {
 /** Checks the requests for pages of ranges, and narrows each to the rights of its connection. */
 export class RangeRequests {
   readonly #options: RangeRequestsOptions;
-  /** Reads the keys on which replicas differ. Those have come from within the rights. */
+  /** Reads long values, and the keys on which replicas differ. Those have come from within the rights, and `Ranges` bounds their bytes. */
   readonly #reader: LocalClient;
 
   constructor(options: RangeRequestsOptions) {
@@ -40,6 +41,7 @@ export class RangeRequests {
     const readable = readablePrefixesOf(rights, asked.database);
     const denial = readable.length === 0 ? notPermitted(rights?.missingDatabase(asked.database)) : undefined;
     if (denial !== undefined) return denial;
+    if (rights !== undefined && isBeyondRights(asked, readable)) return notPermitted(rights.lacksRange(asked));
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
     if (!capabilitiesOf(replication.sets.format).ranges) return RANGES_NOT_ENABLED;

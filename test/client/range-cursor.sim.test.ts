@@ -104,7 +104,7 @@ for (const number of [0, 16]) {
       if (!page.isBuilding) pages.push(page.rows.map(({ key }) => key));
     t.deepEqual(
       pages.map(({ length }) => length),
-      [35, 1000, 1000, 65],
+      [34, 1000, 1000, 66],
     );
     t.is(pages.join(), names.join());
     t.is((await keysOf(database, { reverse: true, limit: 1500 })).join(), names.slice(600).reverse().join());
@@ -135,6 +135,9 @@ for (const number of [0, 16]) {
     t.deepEqual(await keysOf(database), ['a/open/1', 'a/open/2', 'c/own']);
     t.deepEqual(await keysOf(database, { delimiter: '/', reverse: true }), ['c/', 'a/']);
     t.deepEqual(await keysOf(database, { prefix: 'b/' }), []);
+    for (const options of [{ prefix: 'd/' }, { prefix: 'a/h' }, { start: 'd', end: 'e' }])
+      t.regex(await failureOf(keysOf(database, options)), /^not-permitted.*read any of the names that .* "(d|a\/h)/);
+    t.deepEqual((await all(database.keys({ prefix: 'a/' }))).sort(), ['a/open/1', 'a/open/2']);
     for (const reverse of [false, true]) {
       const whole = stage.db.database(number).range({ limit: 1, reverse });
       await all(whole);

@@ -1,10 +1,15 @@
 import type { RangeOptions, RangeRow } from '@memdb/client';
-import { RANGE_PAGE_BYTES, RANGE_ROWS_MAX } from '@memdb/protocol';
+import { cursorOfWholeNames } from '@memdb/client/tools';
+import { keyPrefixOf, RANGE_PAGE_BYTES, RANGE_ROWS_MAX } from '@memdb/protocol';
 import type { Principal } from '../auth/tokens.js';
+import { newestApplications } from '../cluster/applications.js';
 import { CALL_TIMEOUT_MS_MAX, KEY_LISTING_TIME_MS_MAX } from '../limits.js';
 import type { Exchange } from '../platform/exchange.js';
 import { badRequest } from '../requests/problem.js';
 import { type DataContext, getDataClient } from './data-context.js';
+
+/** A page takes the nodes' next one while it has less than the first size, and only if it then stays within the second. */
+const [JOINED_BYTES_MIN, JOINED_BYTES_MAX] = [RANGE_PAGE_BYTES / 2, 1.5 * RANGE_PAGE_BYTES];
 
 export interface RangeCaller {
   readonly principal: Principal;
@@ -22,19 +27,36 @@ export async function readRange(
   const { world, budget } = context;
   if (limit > RANGE_ROWS_MAX)
     throw badRequest(`limit: a page has up to ${RANGE_ROWS_MAX} rows, not ${limit}. Pass its cursor to get more.`);
-  const range = (await getDataClient(context, principal)).rangeBytes({ ...options, limit });
+  const range = (await getDataClient(context, principal)).rangeBytes({
+    ...options,
+    cursor: cursorOf(context, options),
+    limit,
+  });
   const rows: RangeRow<Uint8Array>[] = [];
   const beganAtMs = world.monotonicMs();
   const hasTime = (): boolean =>
     world.monotonicMs() - beganAtMs <
     Math.min(leftMs / 2, rows.length === 0 ? CALL_TIMEOUT_MS_MAX : KEY_LISTING_TIME_MS_MAX);
-  let bytes = 0;
+  let [bytes, cursor] = [0, range.cursor];
   do {
     const page = await range.nextPage();
     if (page === undefined) break;
+    const pageBytes = page.rows.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+    if (bytes !== 0 && bytes + pageBytes > JOINED_BYTES_MAX) break;
     rows.push(...page.rows);
-    for (const { key, value } of page.rows) bytes += key.length + (value?.length ?? 0);
-  } while (bytes < RANGE_PAGE_BYTES && hasTime());
+    bytes += pageBytes;
+    ({ cursor } = range);
+  } while (bytes < JOINED_BYTES_MIN && hasTime());
   budget.reserve(exchange, bytes);
-  return { rows, cursor: range.cursor };
+  return { rows, cursor };
+}
+
+/** An application's own client leaves the application's prefix out of its cursors, while a request to the manager spells it. */
+function cursorOf({ watcher }: DataContext, options: RangeOptions): RangeOptions['cursor'] {
+  if (!options.cursor) return options.cursor;
+  const [owner] = Buffer.from(options.prefix ?? '')
+    .toString('latin1')
+    .split(':', 1);
+  const application = newestApplications(watcher.nodes)?.all.find(({ name }) => name === owner);
+  return application === undefined ? options.cursor : cursorOfWholeNames(options, keyPrefixOf(application.name));
 }

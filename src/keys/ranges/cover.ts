@@ -30,14 +30,19 @@ export interface CoverOptions {
 
 export const isListed = ({ state }: Ask): boolean => state === 'listed';
 const isCountedOn = ({ state }: Ask): boolean => state === 'listed' || state === 'waiting';
-const isAny = (): boolean => true;
-const suppliesValues = (ask: Ask): boolean => ask.wantsValues && isCountedOn(ask);
+
+/** What a member is marked with. */
+const [ASKED, COUNTS, SUPPLIES_VALUES, IS_NEW] = [1, 2, 4, 8];
 
 /** Chooses the nodes that list for a page: a **cover**, which has a quorum of every replica set. Hot path. */
 export class Cover {
   readonly #options: CoverOptions;
   /** By member: the share of the partitions that it holds or fetches. */
   #shares: Map<number, number> = new Map();
+  /** By member, during one call: its marks. So a set's mask costs the same however many nodes were asked. */
+  #marks: Uint8Array = new Uint8Array(0);
+  /** Whether the asks of a step were last extended to all replicas. */
+  readonly #extended: WeakMap<readonly Ask[], boolean> = new WeakMap();
 
   constructor(options: CoverOptions) {
     this.#options = options;
@@ -50,6 +55,7 @@ export class Cover {
     for (let partition = 0; partition < sets.partitions; partition++)
       for (const member of sets.ofPartition(partition).members)
         this.#shares.set(member, this.shareOf(member) + 1 / sets.partitions);
+    this.#marks = new Uint8Array(Math.max(0, ...this.#shares.keys()) + 1);
   }
 
   shareOf(member: number): number {
@@ -65,39 +71,57 @@ export class Cover {
 
   /** The first set that has no quorum among the asks that count. */
   setWithoutQuorum(asks: readonly Ask[], counts: (ask: Ask) => boolean): ReplicaSet | undefined {
-    for (const set of this.#options.sets.sets) if (!hasMajority(set, maskOf(set, asks, counts))) return set;
+    const marks = this.#marks.fill(0);
+    for (const ask of asks) if (counts(ask)) marks[ask.member] = COUNTS;
+    for (const set of this.#options.sets.sets) if (!hasMajority(set, this.#maskOf(set, COUNTS))) return set;
     return undefined;
   }
 
   /**
    * Appends asks for the nearest nodes that are missing. With `wantsAll`, those are all replicas that answer at once. Only one
-   * replica of each set is asked for the values.
+   * replica of each set is asked for the values. While no node fails, only a step's first call goes through the sets.
    */
   extend(asks: Ask[], nowMs: number, wantsValues: boolean, wantsAll: boolean): void {
+    if (this.#extended.get(asks) === wantsAll && asks.every(isCountedOn)) return;
+    this.#extended.set(asks, wantsAll);
     const { sets } = this.#options.sets;
+    const marks = this.#marks.fill(0);
+    for (const ask of asks)
+      marks[ask.member] = isCountedOn(ask) ? ASKED | COUNTS | (ask.wantsValues ? SUPPLIES_VALUES : 0) : ASKED;
     const first = asks.length;
     for (const set of sets) {
-      for (let at = this.#nextOf(set, asks, wantsAll); at !== -1; at = this.#nextOf(set, asks, wantsAll))
+      for (let at = this.#nextOf(set, wantsAll); at !== -1; at = this.#nextOf(set, wantsAll)) {
         asks.push({ member: set.members[at], state: 'waiting', wantsValues: false, atMs: nowMs, listing: undefined });
+        marks[set.members[at]] = ASKED | COUNTS | IS_NEW;
+      }
     }
     if (!wantsValues || asks.length === first) return;
     for (const set of sets) {
-      if ((maskOf(set, asks, suppliesValues) & set.currentMask) !== 0) continue;
-      const supplier = asks.find((ask, at) => at >= first && (maskOf(set, [ask], isAny) & set.currentMask) !== 0);
-      if (supplier !== undefined) supplier.wantsValues = true;
+      if ((this.#maskOf(set, SUPPLIES_VALUES) & set.currentMask) !== 0) continue;
+      const candidates = this.#maskOf(set, IS_NEW) & set.currentMask;
+      if (candidates !== 0) marks[set.members[31 - Math.clz32(candidates & -candidates)]] |= SUPPLIES_VALUES;
     }
+    for (let at = first; at < asks.length; at++)
+      asks[at].wantsValues = (marks[asks[at].member] & SUPPLIES_VALUES) !== 0;
+  }
+
+  /** The members of a set that have a mark, as bits. */
+  #maskOf({ members }: ReplicaSet, mark: number): number {
+    let mask = 0;
+    for (let at = 0; at < members.length; at++) if ((this.#marks[members[at]] & mark) !== 0) mask |= 1 << at;
+    return mask;
   }
 
   /** The index in a set of the member to ask next; -1 for none. */
-  #nextOf(set: ReplicaSet, asks: readonly Ask[], wantsAll: boolean): number {
+  #nextOf(set: ReplicaSet, wantsAll: boolean): number {
     const { self, links, health, reachable } = this.#options;
     const { members, currentMask, nextMask } = set;
-    const counted = maskOf(set, asks, isCountedOn);
+    const counted = this.#maskOf(set, COUNTS);
     const needed =
       (bitCount(counted & currentMask) < set.majority ? currentMask : 0) |
       (bitCount(counted & nextMask) < set.nextMajority ? nextMask : 0);
     if (needed === 0 && !wantsAll) return -1;
-    const asked = maskOf(set, asks, isAny);
+    const asked = this.#maskOf(set, ASKED);
     let best = -1;
     let bestDistance: number = Number.POSITIVE_INFINITY;
     for (let step = 0; step < members.length; step++) {
@@ -114,14 +138,4 @@ export class Cover {
     }
     return best;
   }
-}
-
-/** The members of a set whose asks count, as bits. */
-function maskOf({ members }: ReplicaSet, asks: readonly Ask[], counts: (ask: Ask) => boolean): number {
-  let mask = 0;
-  for (const ask of asks) {
-    const at = members.indexOf(ask.member);
-    if (at !== -1 && counts(ask)) mask |= 1 << at;
-  }
-  return mask;
 }

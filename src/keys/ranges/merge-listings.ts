@@ -1,4 +1,12 @@
-import { positionAfter, RowKind, stampCounter, stampNode } from '@memdb/protocol';
+import {
+  fitsRangePage,
+  positionAfter,
+  RANGE_PAGE_BYTES,
+  RowKind,
+  stampCounter,
+  stampNode,
+  type WireStamp,
+} from '@memdb/protocol';
 import { hasMajority } from '../../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { folderLengthOf } from '../../model/ordered-names/range-parts.js';
@@ -32,6 +40,9 @@ export class Row {
   readonly folderLength: number;
   /** Whether the rest of its folder was skipped because this name seemed present. */
   hasSkipped = false;
+  /** Of an unread row: the length of its value in the listings, and its stamp if that is an opening which all replicas have. */
+  listedLength = 0;
+  decided: WireStamp | undefined = undefined;
   valueBytes: Uint8Array = NO_BYTES;
   valueView: DataView = NO_VIEW;
   valueStart = 0;
@@ -76,19 +87,21 @@ export interface Merged {
   readonly hints: SetHint[];
   /** The position up to which `rows` has all names that may be present. */
   readonly reach: string;
+  /** The bytes of the row that would come next, if the merge has ended before one. */
+  readonly nextBytes?: number;
 }
 
 /**
  * Merges the listings of a quorum of each replica set (docs/design/ranges.md#a-page). It goes only as far as all of them reach, the
- * **horizon**, and ends after `request.limit` likely rows, `bytesMax` or `doubtsMax`. A **doubt** is a name on which no quorum agrees,
- * and is left `unread`. Hot path.
+ * **horizon**, and ends after `request.limit` likely rows, after `doubtsMax`, or before a row that does not fit a page with `pageBytes`.
+ * A **doubt** is a name on which no quorum agrees. It is left `unread`, as is a long value. Hot path.
  */
 export function mergeListings(
   listings: readonly MemberListing[],
   request: ListingRequest,
   sets: Pick<ReplicaSets, 'ofHash'>,
   wallMs: number,
-  bytesMax: number,
+  pageBytes: number,
   doubtsMax: number,
 ): Merged {
   const { isReverse, prefixLength, delimiter, wantsValues } = request;
@@ -99,7 +112,7 @@ export function mergeListings(
   const holders: MemberListing[] = [];
   let rowsLeft = request.limit;
   let doubtsLeft = doubtsMax;
-  let bytesLeft = bytesMax;
+  let [shownBytes, unreadBytes] = [pageBytes, 0];
   for (
     let count = findNextName(listings, holders, isReverse);
     count !== 0;
@@ -107,7 +120,7 @@ export function mergeListings(
   ) {
     const first = holders[0].listing;
     if (isBelow(first, horizon) === isReverse) break;
-    if (rowsLeft <= 0 || doubtsLeft <= 0 || bytesLeft <= 0)
+    if (rowsLeft <= 0 || doubtsLeft <= 0 || unreadBytes >= RANGE_PAGE_BYTES)
       return { rows, hints, reach: positionBefore(first, isReverse) };
     const set = sets.ofHash(first.hash);
     const agreed = agreedEntry(holders, count, set, wallMs);
@@ -119,18 +132,23 @@ export function mergeListings(
       seemsPresent ||= holders[at].listing.isLive;
       valueLength = Math.max(valueLength, holders[at].listing.valueLength);
     }
+    row.listedLength = agreed?.valueLength ?? valueLength;
     if (agreed !== undefined) takeAgreedEntry(row, agreed, wantsValues, wallMs);
     if (agreed !== undefined && row.state === 'absent') {
       const { view, stampStart } = agreed;
       hints.push({ set, name: row.name, counter: stampCounter(view, stampStart), node: stampNode(view, stampStart) });
       if (seemsPresent && folderLength !== 0) return { rows, hints, reach: row.positionAfter(false, isReverse) };
     } else {
+      const nextBytes = row.shownLength + (wantsValues && folderLength === 0 ? row.listedLength : 0);
+      if (!fitsRangePage(shownBytes, nextBytes))
+        return { rows, hints, reach: positionBefore(first, isReverse), nextBytes };
       seemsPresent ||= row.state === 'present';
       rows.push(row);
       row.hasSkipped = seemsPresent && folderLength !== 0;
       if (seemsPresent) rowsLeft--;
       if (agreed === undefined) doubtsLeft--;
-      bytesLeft -= row.shownLength + (row.state === 'unread' ? valueLength : row.valueLength);
+      shownBytes += nextBytes;
+      if (row.state === 'unread') unreadBytes += row.listedLength;
     }
     for (let at = 0; at < count; at++) holders[at].listing.advance();
     if (row.hasSkipped)
@@ -218,5 +236,11 @@ function takeAgreedEntry(row: Row, entry: Listing, wantsValues: boolean, wallMs:
     row.valueView = entry.view;
     row.valueStart = entry.payloadStart;
     row.valueLength = entry.valueLength;
+  } else if (entry.standing === Standing.opening) {
+    // The ballot of an opening is the stamp of what it writes.
+    row.decided = {
+      counter: stampCounter(entry.view, entry.stampStart),
+      node: stampNode(entry.view, entry.stampStart),
+    };
   }
 }

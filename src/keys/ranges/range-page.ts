@@ -4,15 +4,15 @@ import {
   byteText,
   copyBytes,
   finishRangePage,
+  fitsRangePage,
   keyPrefixOf,
   type OutgoingBuffer,
-  RANGE_PAGE_BYTES,
   type RangeRequest,
   RowKind,
 } from '@memdb/protocol';
 import { nextPartOf, type RangePart } from '../../model/ordered-names/range-parts.js';
 import type { Rights } from '../../model/rights.js';
-import type { Row } from './merge-listings.js';
+import type { Merged, Row } from './merge-listings.js';
 import type { ListingRequest } from './messages.js';
 
 const EVERYTHING: readonly string[] = [''];
@@ -35,7 +35,9 @@ export class RangePage {
   position: string;
   /** What is left to list next; undefined at the end of the range. */
   part: RangePart | undefined;
-  bytesLeft: number = RANGE_PAGE_BYTES;
+  /** Of its names and values. */
+  bytes = 0;
+  #hasRefusedRow = false;
   readonly #readable: readonly string[];
   readonly #rows: Row[] = [];
 
@@ -55,7 +57,7 @@ export class RangePage {
   }
 
   get isFull(): boolean {
-    return this.rowsLeft <= 0 || this.bytesLeft <= 0;
+    return this.rowsLeft <= 0 || this.#hasRefusedRow;
   }
 
   /** What to ask the replicas next. There must be a `part`. */
@@ -75,13 +77,14 @@ export class RangePage {
     };
   }
 
-  /** Takes the rows that were merged up to `reach`, as far as they are known and fit. */
-  add(rows: readonly Row[], reach: string): void {
+  /** Takes the merged rows, as far as they are known and fit. */
+  add({ rows, reach, nextBytes = 0 }: Merged): void {
     const { isReverse } = this.request;
     let folder: Row | undefined;
     let [passed, end]: [Row | undefined, string | undefined] = [undefined, reach];
     for (const row of rows) {
       if (folder?.hasInFolder(row) === true) continue;
+      this.#hasRefusedRow = row.state === 'present' && !fitsRangePage(this.bytes, row.shownLength + row.valueLength);
       if (row.state === 'unread' || this.isFull) {
         end = undefined;
         break;
@@ -89,7 +92,7 @@ export class RangePage {
       passed = row;
       if (row.state === 'present') {
         this.#rows.push(row);
-        this.bytesLeft -= row.shownLength + row.valueLength;
+        this.bytes += row.shownLength + row.valueLength;
         if (row.folderLength !== 0) folder = row;
       } else if (row.hasSkipped) {
         // Nobody has looked at the rest of its folder.
@@ -97,6 +100,7 @@ export class RangePage {
         break;
       }
     }
+    this.#hasRefusedRow ||= !fitsRangePage(this.bytes, nextBytes);
     this.#moveTo(end ?? passed?.positionAfter(false, isReverse));
     this.#moveTo(folder?.positionAfter(true, isReverse));
     this.part = nextPartOf(this.request, this.position, this.#readable);

@@ -34,6 +34,8 @@ import type { Hint, ListingRequest } from './messages.js';
 const [LISTING_BYTES_MAX, OTHER_NAMES_MAX] = [256 * 1024, 1024];
 /** The bytes of a record that is only verified count for this share. */
 const VERIFIED_BYTE_SHARE = 1 / 16;
+/** A value is unlisted only so long after its expiry, since a clock that steps back over that makes the node fill its trees again. */
+const CLOCK_STEP_MS = 5000;
 
 const DATABASE_PREFIXES: readonly Uint8Array[] = Array.from({ length: PARTITIONED_DATABASES }, (_, number) =>
   databaseKeyPrefix(number),
@@ -72,7 +74,9 @@ export class RangeReplica {
   list(request: ListingRequest): void {
     const { out } = this;
     const { isReverse } = request;
-    const tree = this.#options.store.orderedNames.use(request.database, request.stem);
+    const { store, turn } = this.#options;
+    store.orderedNames.onTime(turn.wallMs);
+    const tree = store.orderedNames.use(request.database, request.stem);
     this.lsn = this.visited = 0;
     if (tree?.isComplete !== true) {
       beginListing(out, tree === undefined ? ListingStatus['no-room'] : ListingStatus.building);
@@ -103,7 +107,7 @@ export class RangeReplica {
     // A former replica still holds the partition.
     if (!this.#lookUp(database, name, NAME_VIEW, length) || sets.ofHash(facts.hash).selfIndex === -1) return true;
     const { found } = store;
-    const isLive = this.#isLive;
+    const isLive = this.#isLiveAt(this.#options.turn.wallMs);
     const isLong = found.valueLength > CARRIED_VALUE_BYTES_MAX;
     // Nothing of a long value leaves here. A tombstone may be a value with a flipped bit.
     const isVerified = !isLive || !isLong || (found.serial && found.head.isCollection);
@@ -138,18 +142,18 @@ export class RangeReplica {
   }
 
   /** Of the record that was looked up last. */
-  get #isLive(): boolean {
+  #isLiveAt(wallMs: number): boolean {
     const { kind, expiresAtMs } = this.#options.store.found;
-    return kind === RecordKind.value && (expiresAtMs === 0 || expiresAtMs > this.#options.turn.wallMs);
+    return kind === RecordKind.value && (expiresAtMs === 0 || expiresAtMs > wallMs);
   }
 
   /** Unlists each name whose record is dead, and no newer than its hint. A serial value is dead only once a round has removed it. */
   onHints(database: number, hints: readonly Hint[]): void {
-    const { store } = this.#options;
+    const { store, turn } = this.#options;
     const { found } = store;
     for (const { name, counter, node } of hints) {
       if (!this.#lookUp(database, name, viewOf(name), name.length)) continue;
-      const isDead = found.serial ? found.kind === RecordKind.tombstone : !this.#isLive;
+      const isDead = found.serial ? found.kind === RecordKind.tombstone : !this.#isLiveAt(turn.wallMs - CLOCK_STEP_MS);
       if (!isDead || compareStamps(found.counter, found.node, counter, node) > 0) continue;
       found.verify();
       store.orderedNames.unlist(found.segment as Segment, found.offset);

@@ -1,7 +1,5 @@
 import {
   briefCopy,
-  Consistency,
-  databaseKeyPrefix,
   ErrorCode,
   Flag,
   FRAME_HEADER_BYTES,
@@ -12,12 +10,9 @@ import {
   Opcode,
   OutgoingBuffer,
   type RangeRequest,
-  RowKind,
-  viewOf,
   type WireTopology,
 } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
-import type { KeyContent } from '../../model/apply-change.js';
 import { Queue } from '../../model/queue.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { READ_TIMEOUT } from '../../requests/read-errors.js';
@@ -27,16 +22,19 @@ import type { RequestsInFlight } from '../../requests/requests-in-flight.js';
 import { type Ask, type AskState, Cover, type CoverOptions, isListed } from './cover.js';
 import { noRoomError, TOO_MANY_RANGES, tooFewReplicasError } from './errors.js';
 import { Listing, ListingStatus } from './listing.js';
-import { type MemberListing, type Merged, mergeListings, type Row, type SetHint } from './merge-listings.js';
+import { type MemberListing, type Merged, mergeListings, type SetHint } from './merge-listings.js';
 import { encodeHints, encodeListingRequest, type ListingRequest } from './messages.js';
 import { RangePage } from './range-page.js';
 import { RangeReplica, type RangeReplicaOptions } from './range-replica.js';
+import { type KeyReader, RowReads } from './row-reads.js';
 import { ScopeNews } from './scope-news.js';
 
 /** A step weighs as much as the rows that it wants, and this many more. */
 const STEP_WEIGHT = 32;
 /** What the steps in flight may weigh together, and those that begin in one turn. Further ones wait. */
 const [WEIGHT_IN_FLIGHT_MAX, WEIGHT_PER_TURN_MAX] = [16_384, 8192];
+/** Nor does a step begin while those in flight hold so many bytes of listings and rows. */
+const BYTES_IN_FLIGHT_MAX: number = 16 * 2 ** 20;
 const PENDING_PAGES_MAX = 16_384;
 /** A page with long bounds is refused sooner: when so many bytes would wait if all had its bounds. */
 const PENDING_BOUND_BYTES_MAX: number = 8 * 2 ** 20;
@@ -53,15 +51,6 @@ const PATIENCE_SHARE = 1 / 2;
 const [DOUBTS_FIRST, DOUBTS_MAX] = [24, 256];
 /** A step that had to be given up begins again after this share of the page's age. */
 const RETRY_SHARE = 1 / 4;
-
-/** Reads keys at quorum, as a client would. */
-export interface KeyReader {
-  get(
-    key: Uint8Array,
-    consistency: number,
-    receiver: { resolve(content: KeyContent): void; reject(error: MemDbError): void },
-  ): void;
-}
 
 export interface RangesOptions extends CoverOptions, RangeReplicaOptions {
   readonly topology: WireTopology;
@@ -94,6 +83,8 @@ interface Step {
   /** The LSN that this node's own listing waits for. */
   ownLsn: number;
   isMerged: boolean;
+  /** What it counts for in `#bytesInFlight`. */
+  bytes: number;
 }
 
 const STATE_BY_STATUS: readonly AskState[] = Object.keys(ListingStatus) as (keyof typeof ListingStatus)[];
@@ -116,10 +107,12 @@ export class Ranges implements RequestsInFlight {
   readonly #queue: Queue<Call> = new Queue();
   readonly #steps: Map<number, Step> = new Map();
   readonly #out: OutgoingBuffer = new OutgoingBuffer();
-  readonly #metrics: Readonly<Record<'listings' | 'reads', Counter>>;
+  readonly #rowReads: RowReads;
+  readonly #listings: Counter;
   #awaitingDurability: Step[] = [];
   #lastId = 0;
   #weightInFlight = 0;
+  #bytesInFlight = 0;
   #weightOfTurn = 0;
   #isBeginning = false;
   #promotion: number | undefined;
@@ -131,13 +124,8 @@ export class Ranges implements RequestsInFlight {
     this.news = new ScopeNews(options);
     this.cover = new Cover(options);
     this.#promotion = options.topology.promotion?.epoch;
-    this.#metrics = {
-      listings: telemetry.counter('range_listings_total', 'Lists of names that this node has asked replicas for.'),
-      reads: telemetry.counter(
-        'range_reads_total',
-        'Keys of ranges that took a read of their own. They count as gets too.',
-      ),
-    };
+    this.#listings = telemetry.counter('range_listings_total', 'Lists of names that this node has asked replicas for.');
+    this.#rowReads = new RowReads(options);
   }
 
   /** The number of requests that are not answered yet. */
@@ -169,15 +157,27 @@ export class Ranges implements RequestsInFlight {
   }
 
   #goOn(call: Call): void {
-    if (call.page.isFull || call.page.part === undefined) this.#reply(call);
+    const { page } = call;
+    // A page that waits in the queue holds no rows.
+    const mustWait = this.#queue.size !== 0 || !this.#hasRoom;
+    if (page.isFull || page.part === undefined || (mustWait && page.bytes !== 0)) this.#reply(call);
     else this.#queue.push(call);
     this.#beginSteps();
+  }
+
+  get #hasRoom(): boolean {
+    return this.#weightInFlight < WEIGHT_IN_FLIGHT_MAX && this.#bytesInFlight < BYTES_IN_FLIGHT_MAX;
+  }
+
+  #hold(step: Step, bytes: number): void {
+    step.bytes += bytes;
+    this.#bytesInFlight += bytes;
   }
 
   #beginSteps(): void {
     if (this.#isBeginning) return;
     this.#isBeginning = true;
-    while (this.#queue.size !== 0 && this.#weightInFlight < WEIGHT_IN_FLIGHT_MAX) {
+    while (this.#queue.size !== 0 && this.#hasRoom) {
       this.#options.turn.wake();
       if (this.#weightOfTurn >= WEIGHT_PER_TURN_MAX) break;
       const call = this.#queue.shift() as Call;
@@ -189,6 +189,7 @@ export class Ranges implements RequestsInFlight {
   /** Call at the end of each turn. */
   flush(): void {
     this.#weightOfTurn = 0;
+    this.#rowReads.flush();
     if (this.#queue.size !== 0) this.#beginSteps();
   }
 
@@ -196,21 +197,23 @@ export class Ranges implements RequestsInFlight {
     const { self, store, turn } = this.#options;
     const request = call.page.listingRequest;
     this.#lastId = (this.#lastId + 1) >>> 0;
-    const step: Step = { id: this.#lastId, call, request, asks: [], ownLsn: 0, isMerged: false };
+    const step: Step = { id: this.#lastId, call, request, asks: [], ownLsn: 0, isMerged: false, bytes: 0 };
     call.step = step;
     this.#steps.set(step.id, step);
     this.#weightInFlight += STEP_WEIGHT + request.limit;
     this.#weightOfTurn += STEP_WEIGHT + request.limit;
+    this.#hold(step, call.page.bytes);
     this.news.onUsed(request.database, request.stem);
     if (this.cover.shareOf(self) !== 0) {
       const { replica } = this;
-      this.#metrics.listings.value++;
+      this.#listings.value++;
       replica.list({ ...request, limit: this.#limitOf(self, request) });
       this.#weightOfTurn += Math.max(0, replica.visited - request.limit);
       const listing = new Listing(briefCopy(replica.out.bytes, 0, replica.out.end));
       const state = replica.lsn > store.durableLsn ? 'waiting' : STATE_BY_STATUS[listing.status];
       step.asks.push({ member: self, state, wantsValues: request.wantsValues, atMs: turn.nowMs, listing });
       step.ownLsn = replica.lsn;
+      this.#hold(step, listing.bytes.length);
       if (state === 'waiting') this.#awaitingDurability.push(step);
     }
     this.#advance(step);
@@ -226,6 +229,7 @@ export class Ranges implements RequestsInFlight {
     if (step === undefined) return;
     call.step = undefined;
     this.#steps.delete(step.id);
+    this.#bytesInFlight -= step.bytes;
     this.#weightInFlight -= STEP_WEIGHT + step.request.limit;
     if (this.#queue.size !== 0) this.#options.turn.wake();
   }
@@ -252,7 +256,7 @@ export class Ranges implements RequestsInFlight {
     const timeoutMs = Math.max(1, Math.ceil(call.replyTo.deadlineMs - turn.nowMs));
     const at = link.begin(Opcode.rangeNames, 0, id, timeoutMs, body.length);
     link.out.bytes.set(body, at);
-    this.#metrics.listings.value++;
+    this.#listings.value++;
   }
 
   /** Nobody is left to ask, and no answer is due. */
@@ -287,6 +291,7 @@ export class Ranges implements RequestsInFlight {
     } else {
       ask.listing = new Listing(briefCopy(bytes, body, end));
       ask.state = STATE_BY_STATUS[ask.listing.status];
+      this.#hold(step, end - body);
     }
     this.#advance(step);
   }
@@ -297,39 +302,28 @@ export class Ranges implements RequestsInFlight {
     step.isMerged = true;
     call.isBuilding = false;
     const listings = asks.filter(isListed) as MemberListing[];
-    const merged = mergeListings(listings, request, sets, turn.wallMs, call.page.bytesLeft, call.doubtsMax);
+    const merged = mergeListings(listings, request, sets, turn.wallMs, call.page.bytes, call.doubtsMax);
     call.doubtsMax = Math.min(DOUBTS_MAX, 2 * call.doubtsMax);
-    const unread = merged.rows.filter(({ state }) => state === 'unread');
-    if (unread.length === 0) this.#finishStep(call, merged, undefined);
-    else this.#readRows(step, merged, unread);
-  }
-
-  #readRows(step: Step, merged: Merged, rows: readonly Row[]): void {
-    const { call, request } = step;
-    const prefix = databaseKeyPrefix(request.database);
-    let left = rows.length;
-    let failure: MemDbError | undefined;
-    const onEnded = (): void => {
-      if (--left === 0 && call.step === step) this.#finishStep(call, merged, failure);
-    };
-    this.#metrics.reads.value += rows.length;
-    for (const row of rows)
-      call.reader.get(Buffer.concat([prefix, row.name]), Consistency.quorum, {
-        resolve: (content) => {
-          takeContent(row, content, request.wantsValues, merged.hints);
-          onEnded();
-        },
-        reject: (error) => {
-          failure ??= error;
-          onEnded();
-        },
+    const rows = merged.rows.filter(({ state }) => state === 'unread');
+    const { saturation } = call.replyTo.target;
+    if (rows.length === 0) this.#finishStep(call, merged, undefined);
+    else if (saturation !== undefined) this.#fail(call, saturation);
+    else
+      this.#rowReads.add({
+        rows,
+        request,
+        reader: call.reader,
+        hints: merged.hints,
+        isWanted: () => call.step === step,
+        onRead: (failure) => this.#finishStep(call, merged, failure),
       });
   }
 
-  #finishStep(call: Call, { rows, hints, reach }: Merged, failure: MemDbError | undefined): void {
+  #finishStep(call: Call, merged: Merged, failure: MemDbError | undefined): void {
+    const { hints } = merged;
     this.#endStep(call);
     if (hints.length !== 0) this.#sendHints(call.page.request.database, hints);
-    call.page.add(rows, reach);
+    call.page.add(merged);
     if (failure === undefined) this.#goOn(call);
     else this.#fail(call, refusal(failure.code, failure.message));
   }
@@ -448,16 +442,5 @@ export class Ranges implements RequestsInFlight {
     if (isSilent || health.isSilent(member)) return false;
     if (nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
     return nowMs - atMs < dueMs || health.reportOf(member)?.isBusy === true;
-  }
-}
-
-function takeContent(row: Row, { value, collection, stamp }: KeyContent, wantsValues: boolean, hints: SetHint[]): void {
-  row.state = value === undefined ? 'absent' : 'present';
-  row.kind = collection?.type ?? RowKind.string;
-  if (value === undefined) hints.push({ set: row.set, name: row.name, ...stamp });
-  else if (wantsValues && collection === undefined && row.folderLength === 0) {
-    row.valueBytes = value;
-    row.valueView = viewOf(value);
-    row.valueLength = value.length;
   }
 }

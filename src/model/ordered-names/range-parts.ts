@@ -28,6 +28,13 @@ export function nextPartOf(
   return undefined;
 }
 
+/** Whether a range could have names, but none that begins with one of the `readable` prefixes. Hot path. */
+export function isBeyondRights(request: RangeRequest, readable: readonly string[]): boolean {
+  const asked = withinPrefix(request, request.prefix);
+  const hasNames = ({ from, to }: NameInterval): boolean => from < to;
+  return hasNames(asked) && !readable.some((prefix) => hasNames(withinPrefix(asked, prefix)));
+}
+
 function stemOf({ from, to }: NameInterval): string {
   const most = Math.min(from.length, SCOPE_BYTES_MAX);
   let length = 0;

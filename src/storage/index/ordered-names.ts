@@ -33,7 +33,7 @@ interface Fill {
  * The names of the keys of databases 0 to 15 in order, as far as ranges have asked for them (docs/design/ranges.md#the-index).
  *
  * Invariant: a complete tree has the name of each record in its scope, except those that are **unlisted**. Such a record has no live
- * value, and a read has found the key absent at its stamp or a later one.
+ * value by the time that `onTime` was last told, and a read has found the key absent at its stamp or a later one.
  */
 export class OrderedNames implements KeyListener {
   /** Set by the node before any use. */
@@ -78,6 +78,14 @@ export class OrderedNames implements KeyListener {
     const tree = this.scopesOf(database, stem).use(stem, idleMs);
     if (tree?.isComplete === false) this.#background.addAwaited(this.#fillSome);
     return tree;
+  }
+
+  /** Fills all trees again if the clock has gone back so far that an unlisted value lives. Hot path. */
+  onTime(wallMs: number): void {
+    if (wallMs >= this.#unlistedUpToMs) return;
+    this.#unlistedUpToMs = NEVER_EXPIRES;
+    this.#fills = [];
+    for (const { scopes } of this.all) for (const tree of scopes.trees) tree.isComplete = false;
   }
 
   age(): void {

@@ -1,5 +1,7 @@
 import type { Client, RangeOptions } from '@memdb/client';
+import { cursorOfWholeNames } from '@memdb/client/tools';
 import test from 'ava';
+import type { Ranges } from '../../../src/keys/ranges/ranges.js';
 import { all, clientOn, failureOf, pass, withClient } from '../../client/support/client-stage.js';
 import type { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
 
@@ -153,6 +155,72 @@ test('a keyPrefix bounds the open ends of a range, and is in no key or cursor', 
     await all(range);
     t.notRegex(Buffer.from(range.cursor as string, 'base64url').toString(), /shop/);
     t.deepEqual(await keysOf(shop, { end: 'c', cursor: range.cursor }), ['b/1']);
+  }));
+
+test('a cursor passes between a client with a keyPrefix and one that spells whole names', (t) =>
+  withClient({}, async (db, cluster) => {
+    await fill(db, ['shop:a:1', 'shop:a:2']);
+    const shop = await clientOn(cluster, 'shop', { keyPrefix: 'shop:' });
+    const [short, whole] = [shop.range({ prefix: 'a:', limit: 1 }), db.range({ prefix: 'shop:a:', limit: 1 })];
+    await Promise.all([all(short), all(whole)]);
+    t.deepEqual(await keysOf(shop, { prefix: 'a:', cursor: whole.cursor }), ['a:2']);
+    for (const { cursor } of [short, whole])
+      t.is(cursorOfWholeNames({ prefix: 'shop:a:', cursor }, 'shop:'), whole.cursor as string);
+    t.is(cursorOfWholeNames({ prefix: 'shop:b:', cursor: short.cursor }, 'shop:'), short.cursor as string);
+    t.throws(() => shop.range({ prefix: 'b:', cursor: whole.cursor }), { code: 'bad-request' });
+  }));
+
+for (const nodes of [3, 6])
+  test(`a range writes nothing for decided values that no listing carries, on ${nodes} nodes`, (t) =>
+    withClient({ nodes }, async (db, cluster) => {
+      const [names, text] = [named('doc:', 90), 'x'.repeat(2000)];
+      await Promise.all(names.map((key, at) => (at % 3 === 0 ? db.set(key, text) : db.cas(key, undefined, text))));
+      for (const key of names.slice(0, 20)) await db.cas(key, text, text);
+      await keysOf(db, { prefix: 'doc:', values: false });
+      await pass(cluster, 3000);
+      const logEnds = () => cluster.names.map((name) => cluster.node(name).store?.lastLsn);
+      const before = logEnds();
+      t.deepEqual(
+        await all(db.range({ prefix: 'doc:' })),
+        names.map((key) => ({ key, value: text })),
+      );
+      t.deepEqual(logEnds(), before);
+    }));
+
+test('many pages read their long values some megabytes at a time', (t) =>
+  withClient({ nodes: 1 }, async (db, cluster) => {
+    const text = 'x'.repeat(30_000);
+    await db.setMany(named('doc:', 30).map((key) => [key, text]));
+    await keysOf(db, { prefix: 'doc:', limit: 1 });
+    const ranges = cluster.node('n1').replication?.ranges as Ranges;
+    const reads = (): number => cluster.ports('n1').telemetry.metric('range_reads_total') ?? 0;
+    const flush = ranges.flush.bind(ranges);
+    let [last, mostInTurn] = [reads(), 0];
+    ranges.flush = () => {
+      flush();
+      mostInTurn = Math.max(mostInTurn, reads() - last);
+      last = reads();
+    };
+    const pages = await Promise.all(Array.from({ length: 40 }, () => keysOf(db, { prefix: 'doc:', limit: 30 })));
+    t.true(pages.every(({ length }) => length === 30));
+    t.true(mostInTurn > 0 && mostInTurn * text.length < 20e6, `${mostInTurn}`);
+  }));
+
+test('a range finds the keys again that had expired while the clocks were ahead', (t) =>
+  withClient({}, async (db, cluster) => {
+    const names = named('k:', 20);
+    await Promise.all(names.map((key) => db.set(key, 'v', { ttlMs: 1_800_000, consistency: 'all' })));
+    cluster.crash('n3');
+    for (const [byMs, expected] of [
+      [3_600_000, []],
+      [-3_600_000, names],
+    ] as const) {
+      for (const name of ['n1', 'n2']) cluster.world.jumpWallClock(name, byMs);
+      await pass(cluster, 15_000);
+      t.deepEqual(await keysOf(db, { prefix: 'k:' }), [...expected]);
+      await pass(cluster, 100);
+      t.deepEqual(treesOf(cluster, 'n1'), [`k: ${expected.length}`]);
+    }
   }));
 
 test('a node tells its peers of no more scopes than it keeps', (t) =>

@@ -4,6 +4,7 @@ import {
   briefCopy,
   decodeRangeRequest,
   finishRangePage,
+  fitsRangePage,
   OutgoingBuffer,
   ProtocolError,
   positionAfter,
@@ -21,7 +22,12 @@ import { STRING_TYPE } from '../../../collections/entry.js';
 import { EXPIRED_PER_COMMAND_MAX } from '../../../collections/limits.js';
 import { FORMAT_RANGES } from '../../../model/cluster-format.js';
 import type { ScopeTree } from '../../../model/ordered-names/name-scopes.js';
-import { folderLengthOf, nextPartOf, type RangePart } from '../../../model/ordered-names/range-parts.js';
+import {
+  folderLengthOf,
+  isBeyondRights,
+  nextPartOf,
+  type RangePart,
+} from '../../../model/ordered-names/range-parts.js';
 import { latin1Of } from '../../../model/page.js';
 import type { Arguments } from '../core/arguments.js';
 import { type Command, commandsOf } from '../core/command.js';
@@ -39,6 +45,8 @@ class AtomicPage {
   readonly #request: RangeRequest;
   #position: string;
   #rows = 0;
+  #bytes = 0;
+  #hasRefusedRow = false;
   #expired = 0;
 
   constructor(keys: KeySpace, request: RangeRequest) {
@@ -52,6 +60,8 @@ class AtomicPage {
   write(): Uint8Array {
     const request = this.#request;
     const readable = this.#keys.rights?.readablePrefixes ?? [''];
+    const denial = isBeyondRights(request, readable) && this.#keys.rights?.granted.lacksRange(request);
+    if (denial) throw new RedisError(`NOPERM ${denial}`);
     let isBuilding = false;
     beginRangePage(OUT);
     this.#database.isPeeking = !request.wantsValues;
@@ -69,9 +79,7 @@ class AtomicPage {
   }
 
   get #isFull(): boolean {
-    return (
-      this.#rows === this.#request.limit || OUT.end >= RANGE_PAGE_BYTES || this.#expired >= EXPIRED_PER_COMMAND_MAX
-    );
+    return this.#rows === this.#request.limit || this.#hasRefusedRow || this.#expired >= EXPIRED_PER_COMMAND_MAX;
   }
 
   /** Goes on up to the next folder at most. Reading a key may remove it, so the names are collected first. */
@@ -89,7 +97,7 @@ class AtomicPage {
     let taken = 0;
     for (; taken < names.length && !this.#isFull; taken++)
       this.#addRow(names[taken], taken === names.length - 1 ? folderLength : 0);
-    if (isWhole && taken === names.length) this.#position = isReverse ? from : to;
+    if (isWhole && taken === names.length && !this.#hasRefusedRow) this.#position = isReverse ? from : to;
     if (
       this.#database.keys.order?.hasOverlongName(isReverse ? this.#position : from, isReverse ? to : this.#position) ===
       true
@@ -105,12 +113,15 @@ class AtomicPage {
     const isFolder = type !== undefined && folderLength !== 0;
     const shown = isFolder ? name.slice(0, folderLength) : name;
     this.#keys.spend(NAME_COST + name.length);
+    const value = wantsValues && !isFolder && type === STRING_TYPE ? (this.#keys.string(name) as string) : '';
+    this.#hasRefusedRow = type !== undefined && !fitsRangePage(this.#bytes, shown.length + value.length);
+    if (this.#hasRefusedRow) return;
     this.#position = positionAfter(shown, isFolder, isReverse);
     if (type === undefined) {
       this.#expired++;
       return;
     }
-    const value = wantsValues && !isFolder && type === STRING_TYPE ? (this.#keys.string(name) as string) : '';
+    this.#bytes += shown.length + value.length;
     const at = appendRangeRow(OUT, isFolder ? RowKind.folder : type, shown.length, value.length);
     writeText(OUT.bytes, at, shown);
     writeText(OUT.bytes, at + shown.length, value);

@@ -1,6 +1,7 @@
 package memdb.client;
 
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
@@ -73,25 +74,39 @@ record RangeMessages(Range range, byte[] keyPrefix) {
   }
 
   String cursorAt(byte[] position) {
+    return cursorAt(position, keyPrefix.length);
+  }
+
+  /** The cursor of a client that leaves out so many bytes of each name. */
+  private String cursorAt(byte[] position, int leftOut) {
     byte[] place = {};
     if (compare(position, firstPosition()) != 0) {
-      int length = position.length - keyPrefix.length;
-      place = new BodyWriter(1 + length).u8(1).bytes(Arrays.copyOfRange(position, keyPrefix.length, position.length))
-          .finish();
+      byte[] rest = Arrays.copyOfRange(position, leftOut, position.length);
+      place = new BodyWriter(1 + rest.length).u8(1).bytes(rest).finish();
     }
-    int check = KeyHash.of(place, KeyHash.of(range.delimiter, KeyHash.of(range.prefix, range.isReverse ? 1 : 0)));
+    byte[] whole = stored(range.prefix);
+    byte[] prefix = Arrays.copyOfRange(whole, leftOut, whole.length);
+    int check = KeyHash.of(place, KeyHash.of(range.delimiter, KeyHash.of(prefix, range.isReverse ? 1 : 0)));
     byte[] bytes = new BodyWriter(CHECK_BYTES + place.length).u32(check).bytes(place).finish();
     return Base64.getUrlEncoder().withoutPadding().encodeToString(bytes);
   }
 
-  /** Where the range begins. Throws MemDbException for the cursor of another range. */
+  /**
+   * Where the range begins. It takes the cursor of every client that names the same keys: with this key prefix, with
+   * only that of its application, or with none, as over HTTP. Throws MemDbException for the cursor of another range.
+   */
   byte[] positionOfCursor() {
     if (range.cursor.isEmpty()) return firstPosition();
     if (range.cursor.matches("[\\w-]+") && range.cursor.length() % 4 != 1) {
       byte[] bytes = Base64.getUrlDecoder().decode(range.cursor);
       boolean isFirst = bytes.length <= CHECK_BYTES;
-      byte[] position = isFirst ? firstPosition() : stored(Arrays.copyOfRange(bytes, CHECK_BYTES + 1, bytes.length));
-      if ((isFirst || position.length <= BOUND_BYTES_MAX) && cursorAt(position).equals(range.cursor)) return position;
+      byte[] rest = isFirst ? new byte[0] : Arrays.copyOfRange(bytes, CHECK_BYTES + 1, bytes.length);
+      int ofApplication = new String(keyPrefix, StandardCharsets.ISO_8859_1).indexOf(':') + 1;
+      for (int leftOut : new int[] {keyPrefix.length, ofApplication, 0}) {
+        byte[] whole = ByteBuffer.allocate(leftOut + rest.length).put(keyPrefix, 0, leftOut).put(rest).array();
+        byte[] position = isFirst ? firstPosition() : whole;
+        if (whole.length <= BOUND_BYTES_MAX && cursorAt(position, leftOut).equals(range.cursor)) return position;
+      }
     }
     throw Failures.badArgument("Give the whole cursor of a range with the same prefix, direction and delimiter.");
   }
