@@ -116,6 +116,9 @@ const reserved = {
   clustermanager: ['src/daemon', 'src/remote-redis'],
 };
 
+/** Single files that a layer may import besides. A process has one look-up of host names, for its node and its clients. */
+const borrowed = { 'src/platform': ['^clients/typescript/(src|dist)/platform/name-lookup\\.'] };
+
 /** Packages of ours; each may import those that are named for it. */
 const packageImports = {
   protocol: [],
@@ -141,7 +144,7 @@ function layerRule(folder) {
     comment: `${folder}/ may import ${allowed.length === 0 ? 'nothing' : allowed.join(', ')} of ours`,
     severity: 'error',
     from: { path: `^${folder}/` },
-    to: { path: ours, pathNot: [folder, ...allowed].map((name) => `^${name}/`) },
+    to: { path: ours, pathNot: [...[folder, ...allowed].map((name) => `^${name}/`), ...(borrowed[folder] ?? [])] },
   };
 }
 

@@ -1,11 +1,12 @@
 import { connect, isIP } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { lookup } from '@memdb/client/parts/platform/name-lookup.js';
 import type { Dial, DialedTls } from '../../ports/dial.js';
 import { checkHost } from './host-check.js';
 
 /** `Dial` over TCP or TLS. */
 export const dialSocket: Dial = ({ host, port, path, tls }, handler) => {
-  const place = path === undefined ? { host, port } : { path };
+  const place = path === undefined ? { host, port, lookup } : { path };
   const socket = tls === undefined ? connect(place) : connectTls({ ...place, ...tlsOptions(host, tls) });
   let failure: Error | undefined;
   socket.setNoDelay(true);

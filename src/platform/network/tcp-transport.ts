@@ -1,4 +1,5 @@
 import { Socket } from 'node:net';
+import { lookup } from '@memdb/client/parts/platform/name-lookup.js';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
 import { receiveWithBufferPerRead, SharedReceiveBuffer } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
@@ -58,7 +59,7 @@ export class TcpTransport implements Transport {
       connection.notifyOpened();
     });
     try {
-      socket.connect({ host: address.host, port: address.port });
+      socket.connect({ host: address.host, port: address.port, lookup });
     } catch (error) {
       // An address learned from another node may be invalid, such as a port above 65535.
       socket.destroy(error instanceof Error ? error : new Error(String(error)));

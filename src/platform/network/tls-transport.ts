@@ -1,5 +1,6 @@
 import { isIP, Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
+import { lookup } from '@memdb/client/parts/platform/name-lookup.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
 import { PendingTlsHandshakes } from './half-open.js';
@@ -130,6 +131,7 @@ export class TlsTransport implements Transport {
       return connectTls({
         host,
         port,
+        lookup,
         secureContext: this.#credentials.dialing,
         rejectUnauthorized: true,
         checkServerIdentity: checkHost,

@@ -30,7 +30,7 @@ export interface SeedSearchEvents {
  * after a jittered pause.
  */
 export class SeedSearch implements LinkOwner {
-  /** Why the last seed failed. */
+  /** Why the last seed failed. A seed that exists says more than one whose name does not resolve. */
   #lastFailure: MemDbError | undefined = undefined;
   /** The last permanent refusal by a seed. It is more informative than the failure of an unreachable seed. */
   #refusal: MemDbError | undefined = undefined;
@@ -92,7 +92,8 @@ export class SeedSearch implements LinkOwner {
   onClosed(link: Link, reason: MemDbError): void {
     if (!this.#dialling.delete(link)) return;
     const error = reason.code === 'wrong-cluster' ? addressTakenOverError(link.address, reason) : reason;
-    this.#lastFailure = error;
+    if (this.#lastFailure === undefined || !isUnresolved(error) || isUnresolved(this.#lastFailure))
+      this.#lastFailure = error;
     if (isPermanent(error)) {
       this.#refusal = error;
       this.#refusedInRound++;
@@ -132,4 +133,8 @@ export class SeedSearch implements LinkOwner {
     this.#nextDial.start(delayMs, () => this.#dialNext());
     if (areAllRefusing && this.#refusal !== undefined) this.#events.onAllRefused(this.#refusal);
   }
+}
+
+function isUnresolved({ cause }: MemDbError): boolean {
+  return cause instanceof Error && 'syscall' in cause && cause.syscall === 'getaddrinfo';
 }

@@ -3,6 +3,7 @@ import { connect as connectSocket, isIP, type OnReadOpts, type Socket, type TcpS
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls, type PeerCertificate } from 'node:tls';
 import type { TlsOptions } from '../options.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../ports.js';
+import { lookup } from './name-lookup.js';
 import { TlsTrust } from './tls-trust.js';
 
 /** Size of the receive buffer, and so the limit of one socket read. It holds thousands of short replies. */
@@ -45,7 +46,7 @@ function dialTcp(address: Address, handler: ConnectionHandler, receive: ReceiveB
       return true;
     },
   };
-  const options: TcpSocketConnectOpts = { host: address.host, port: address.port, noDelay: true, onread };
+  const options: TcpSocketConnectOpts = { host: address.host, port: address.port, noDelay: true, onread, lookup };
   const socket = connectSocket(options);
   socket.once('connect', () => handler.onOpen?.());
   return socketAsConnection(socket, handler);
@@ -67,7 +68,7 @@ function dialTls(
 ): Connection {
   // A host name is sent as SNI, so that one address can serve several names. An IP address is only verified.
   const named = isIP(host) === 0 ? { servername: host } : {};
-  const options: ConnectionOptions = { ...named, ...(tls as ConnectionOptions), host, port };
+  const options: ConnectionOptions = { lookup, ...named, ...(tls as ConnectionOptions), host, port };
   if (isIP(host) === 6) options.checkServerIdentity ??= checkIPv6;
   options.secureContext = trust.context();
   const socket = connectTls(options);

@@ -1,0 +1,41 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { connect } from '@memdb/client';
+import { NAMES } from '@memdb/client/parts/platform/name-lookup.js';
+import { createTransport } from '@memdb/client/parts/platform/node-transport.js';
+import test from 'ava';
+import { canResolve } from '../../src/platform/network/can-resolve.js';
+import { dialSocket } from '../../src/platform/network/dial-socket.js';
+import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
+import type { TlsCredentials } from '../../src/platform/network/tls-credentials.js';
+import { TlsTransport } from '../../src/platform/network/tls-transport.js';
+
+test.serial(
+  'every dial of a node, a client or an import takes its address from the one look-up of the process',
+  async (t) => {
+    const failure = new Error('the look-up has failed');
+    NAMES.addressesOf = () => Promise.reject(failure);
+    const address = { host: 'localhost', port: 1 };
+    const transports = [
+      new TcpTransport(),
+      new TlsTransport({ credentials: {} as TlsCredentials, plainAnswer: undefined }),
+      createTransport(undefined),
+      createTransport({}),
+      { connect: dialSocket },
+    ];
+    for (const transport of transports)
+      t.is(await new Promise((onClose) => transport.connect(address, { onData() {}, onClose })), failure);
+    t.deepEqual(await Promise.all(['localhost', '::1'].map(canResolve)), [false, true]);
+  },
+);
+
+test.serial('a client that reaches no seed reports one that exists, and not a spare name', async (t) => {
+  NAMES.addressesOf = (name) => Promise.reject(Object.assign(new Error(`no ${name}`), { syscall: 'getaddrinfo' }));
+  const closing = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+  t.teardown(() => closing.close());
+  await once(closing, 'listening');
+  const seed = `127.0.0.1:${(closing.address() as AddressInfo).port}`;
+  const url = `memdb://app:${'A'.repeat(43)}@${seed},localhost:1`;
+  const { message } = await t.throwsAsync(connect(url, { connectTimeoutMs: 2000 }));
+  t.true(message.includes(`The connection to ${seed} was lost`), message);
+});
