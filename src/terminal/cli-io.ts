@@ -21,6 +21,8 @@ export interface CliIo {
   /** The wall clock, Unix milliseconds. */
   nowMs(): number;
   pause(milliseconds: number): Promise<void>;
+  /** Whether this machine finds an address for a host. */
+  canResolve(host: string): Promise<boolean>;
   isDirectory(path: string): boolean;
   /** Whether it is a regular file, which can be read twice. */
   isFile(path: string): boolean;

@@ -66,6 +66,9 @@ const hintsByOrigin: Readonly<Record<ClusterOrigin, Readonly<Record<'nobody' | '
   },
 };
 
+const lookupHint =
+  'a host name does not resolve on this machine, so the cluster may be well: check the names, and the DNS. If they are right, see that the nodes run';
+
 const leadingDashHint = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
 
 /** How far a command got before it failed. This determines the exit code and the hint for an error. */
@@ -120,7 +123,9 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   const { mayWrite, partlyDone } = state;
   // If a node answered that it waits for the initial members, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
-  const hint = waits ? hintsByErrorCode['not-founded'] : (state.awayAdvice ?? hintFor(code, state));
+  const hint = waits
+    ? hintsByErrorCode['not-founded']
+    : (state.awayAdvice ?? (!state.connected && isLookupFailure(error) ? lookupHint : hintFor(code, state)));
   const ofCommand = partlyDone !== undefined ? 'unknown' : mayWrite ? outcome : 'not-applied';
   return {
     code,
@@ -132,6 +137,12 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
     operationId,
     node: node || undefined,
   };
+}
+
+function isLookupFailure(error: unknown): boolean {
+  return (
+    error instanceof Error && (('syscall' in error && error.syscall === 'getaddrinfo') || isLookupFailure(error.cause))
+  );
 }
 
 function hintFor(code: string, { connected, needsAdmin, origin = 'url' }: CommandState): string | undefined {

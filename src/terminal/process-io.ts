@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { systemErrorCode } from '../platform/disk/disk-error.js';
 import { isDirectory, isFile, readFileChunks, readWholeFile } from '../platform/disk/file-calls.js';
 import { FileDisk } from '../platform/disk/file-disk.js';
+import { canResolve } from '../platform/network/can-resolve.js';
 import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 import { CliError, ExitCode, messageOf } from './cli-error.js';
 import type { CliIo } from './cli-io.js';
@@ -41,6 +42,7 @@ export function processIo(): ProcessIo {
     writeOutput: (data) => void process.stdout.write(data),
     nowMs: () => clock.wallMs(),
     pause: (milliseconds) => new Promise((resolve) => timers.start(milliseconds, resolve)),
+    canResolve,
     isDirectory: (path) => isDirectory(resolve(path)),
     isFile: (path) => path !== '-' && !path.startsWith('/dev/') && isFile(resolve(path)),
     openDirectory: (path) => new FileDisk(resolve(path)),

@@ -79,6 +79,7 @@ async function run(words: readonly string[], options: RunOptions = {}): Promise<
     writeOutput: (data) => void output.push(typeof data === 'string' ? Buffer.from(data) : data),
     nowMs: options.nowMs ?? (() => 1_800_000_000_000),
     pause: async () => {},
+    canResolve: async () => true,
     isDirectory: () => false,
     isFile: () => false,
     openDirectory: () => {
@@ -300,6 +301,9 @@ test('an unreachable cluster exits with 4 and a wrong key with 1, each with advi
   const alone = new MemDbError('not-founded', 'too few other nodes of its cluster are running');
   const waits = await run(['get', 'k'], { connectError: new MemDbError('unavailable', 'no', { cause: alone }) });
   t.regex(waits.errors, /start the other nodes; .* memdb salvage/);
+  const cause = Object.assign(new Error('getaddrinfo EAI_AGAIN db1'), { syscall: 'getaddrinfo' });
+  const unresolved = await run(['status'], { connectError: new MemDbError('unavailable', 'no', { cause }) });
+  t.regex(unresolved.errors, /does not resolve on this machine, so the cluster may be well/);
   const wrongKey = await run(['get', 'k'], { connectError: new MemDbError('authentication-failed', 'refused') });
   t.is(wrongKey.code, 1);
   t.regex(wrongKey.errors, /check key id and secret/);
@@ -942,6 +946,8 @@ test('redis-url finds an installed node by its configuration, or by keys file an
     sentinel: config('*:6379', 'sentinel_listen = "*:26379"\nadvertise = "db1:7000"\nsentinel_auth = false\n'),
     cluster: config('off', 'cluster_listen = "*:7000"\n'),
     balanced: config('off', 'cluster_listen = "*:7000"\ncluster_advertise = "lb:7001"\n'),
+    served: config('*:6379', 'load_balancer = "lb:6380"\n'),
+    unserved: config('off', 'load_balancer = "lb:6380"\n'),
     unled: config('off', 'cluster_advertise = "lb:7001"\n'),
     ranged: Buffer.from(`${key('shop', 'client')}atomic_from = 32\n`),
     lone: config('off', 'sentinel_listen = "*:26379"\n'),
@@ -967,6 +973,9 @@ test('redis-url finds an installed node by its configuration, or by keys file an
   t.is(await urlOf('--config', 'cluster', '--cluster'), 'redis://app:PASSWORD@10.0.0.1:7000');
   t.is(await urlOf('--config', 'balanced', '--cluster', '--atomic'), 'redis://app:PASSWORD@lb:7001');
   t.regex(await urlOf('--config', 'plain', '--cluster'), /redis\.cluster_listen of the installed node is "off"/);
+  t.is(await urlOf('--config', 'served'), 'redis://app:PASSWORD@lb:6380');
+  t.is(await urlOf('--config', 'served', '--address', 'db:1'), 'redis://app:PASSWORD@db:1');
+  t.regex(await urlOf('--config', 'unserved'), /redis\.load_balancer is set, but/);
   t.regex(await urlOf('--config', 'unled', '--cluster'), /redis\.cluster_advertise is set, but/);
   t.is(await urlOf('--keys', 'ranged', '--address', 'db:1', '--atomic'), 'redis://shop:PASSWORD@db:1');
 });

@@ -14,6 +14,8 @@ export interface SimulatedCli {
   readonly world: SimWorld;
   readonly cluster: SimCluster;
   readonly session: SimSession;
+  /** The hosts that the command line fails to resolve when it checks them. */
+  readonly unknownNames: Set<string>;
   memdb(...words: string[]): Promise<{ code: number; text: string }>;
   lostKeys(): string[];
 }
@@ -42,10 +44,11 @@ export function running(options: SimClusterOptions, arePods = true, zones?: SimZ
     };
     return client;
   };
+  const unknownNames = new Set<string>();
   const memdb = async (...words: string[]): Promise<{ code: number; text: string }> => {
     const commands = await commandsFor(words);
-    return await world.settle(runCommand(ports, connect, commands, words), world.nowMs + 60_000);
+    return await world.settle(runCommand(ports, connect, commands, words, unknownNames), world.nowMs + 60_000);
   };
   const lostKeys = (): string[] => KEYS.filter((key) => session.get('n1', key).value !== 'value');
-  return { world, cluster, session, memdb, lostKeys };
+  return { world, cluster, session, unknownNames, memdb, lostKeys };
 }

@@ -88,6 +88,11 @@ export function unreachableNodes({ nodes }: ClusterTopology, reports: NodeReport
   });
 }
 
+/** Whether a serving node reaches this one. Then it runs, even if it does not answer this command. */
+export function isReachedByOthers(node: number, reports: NodeReports): boolean {
+  return [...reports.values()].some((report) => report?.ready === true && !report.missing.includes(node));
+}
+
 /** The nodes that no promotion has given up. The topology of a client does not say that. */
 export function unfencedNodes({ nodes }: ClusterTopology, reports: NodeReports): ClusterTopology['nodes'] {
   const fenced = [...reports.values()].flatMap((report) => report?.fenced ?? []);

@@ -11,12 +11,15 @@ import {
   pendingChangesOf,
 } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { formatNodeList } from '../../model/away-text.js';
 import { databaseName, ownedAs } from '../../model/database-names.js';
+import { parseAddress } from '../../ports/address.js';
 import { withApplications } from '../../provisioning/reconfiguration-room.js';
 import { ExitCode } from '../../terminal/cli-error.js';
+import type { CliIo } from '../../terminal/cli-io.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { fetchNodeReports, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
+import { fetchNodeReports, isReachedByOthers, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { absenceAdvice } from '../reconfiguration/absence-advice.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
@@ -25,6 +28,8 @@ const HEALTH_LABELS = { ok: 'healthy', degraded: 'degraded', critical: 'unavaila
 const HANDSHAKE_FAILURES: readonly string[] = ['tls-failed', 'authentication-failed'];
 /** Grace period within which a node that has just started is expected to connect to all other nodes. */
 const CONNECT_GRACE_MS = 1000;
+
+type Nodes = ClusterTopology['nodes'];
 
 interface StatusOptions extends DataOptions {
   readonly check?: boolean;
@@ -48,7 +53,7 @@ export function registerStatus(program: Command, context: CliContext): void {
         await context.io.pause(CONNECT_GRACE_MS);
         reports = await fetchReports();
       }
-      const status = statusOf(topology, reports, errors);
+      const status = statusOf(topology, reports, errors, await unresolvedNodes(topology, reports, context.io));
       context.report.result(
         status,
         statusText(status, context.io.nowMs()) + status.advice.map((text) => `\n${text}\n`).join(''),
@@ -58,12 +63,24 @@ export function registerStatus(program: Command, context: CliContext): void {
   });
 }
 
+/** The nodes that run, by the word of others, but whose names this machine cannot resolve. */
+async function unresolvedNodes({ nodes }: ClusterTopology, reports: NodeReports, io: CliIo): Promise<Nodes> {
+  const unasked = nodes.filter(({ number }) => reports.get(number) === undefined && isReachedByOthers(number, reports));
+  const resolved = await Promise.all(unasked.map(({ address }) => io.canResolve(parseAddress(address).host)));
+  return unasked.filter((_, at) => !resolved[at]);
+}
+
 type Status = ReturnType<typeof statusOf>;
 
 /** Builds the JSON document that `memdb status --json` prints. */
-function statusOf(topology: ClusterTopology, reports: NodeReports, errors: ReadonlyMap<number, unknown>) {
+function statusOf(
+  topology: ClusterTopology,
+  reports: NodeReports,
+  errors: ReadonlyMap<number, unknown>,
+  unresolved: Nodes,
+) {
   const away = topology.nodes.map(({ number }) => number).filter((node) => reports.get(node) === undefined);
-  const health = healthOf(topology, reports);
+  const health = healthOf(topology, reports, unresolved);
   const unready = [...reports].flatMap(([node, report]) =>
     typeof report?.ready === 'string' ? [`node ${node} does not serve: ${report.ready}`] : [],
   );
@@ -72,20 +89,26 @@ function statusOf(topology: ClusterTopology, reports: NodeReports, errors: Reado
   const owners = withApplications(topology, reports).applications?.all;
   const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
   return {
-    health: HEALTH_LABELS[health.level],
+    health: health.level === 'ok' && unresolved.length > 0 ? 'unknown' : HEALTH_LABELS[health.level],
     problems: [
       ...health.problems,
       ...unready,
+      ...(unresolved.length === 0 ? [] : [unresolvedText(unresolved)]),
       ...away.flatMap((node) => failedHandshakeText(node, errors.get(node)) ?? []),
     ],
     warnings: health.warnings,
-    advice: absenceAdvice(topology, reports),
+    advice: absenceAdvice(
+      topology,
+      reports,
+      away.filter((node) => causeAmong(['not-founded'], errors.get(node))),
+    ),
     epoch: topology.epoch,
     format: formatOf(topology),
     clusterId: Buffer.from(topology.clusterId).toString('hex'),
     nodes: topology.nodes.length,
     reachable: topology.nodes.length - away.length,
     unreachable: away,
+    unresolved: unresolved.map(({ number }) => number),
     partitions: topology.partitions,
     replicas: topology.replicas,
     replicationFactor: topology.replicationFactor,
@@ -107,15 +130,29 @@ function statusOf(topology: ClusterTopology, reports: NodeReports, errors: Reado
   };
 }
 
-/** Why a node that runs cannot be asked; undefined if it is merely silent. */
-function failedHandshakeText(node: number, error: unknown): string | undefined {
-  if (!(error instanceof MemDbError)) return undefined;
-  if (!HANDSHAKE_FAILURES.includes(error.code)) return failedHandshakeText(node, error.cause);
-  return `node ${node} runs, but cannot be used: ${error.message}`;
+function unresolvedText(nodes: Nodes): string {
+  const [them, names] = nodes.length === 1 ? ['it', 'its name'] : ['them', 'their names'];
+  return `${formatNodeList(nodes)} cannot be asked: other nodes reach ${them}, but this machine cannot resolve ${names}. Look at its DNS`;
 }
 
-function healthOf(topology: ClusterTopology, reports: NodeReports): ClusterHealth {
+/** Why a node that runs cannot be asked; undefined if it is merely silent. */
+function failedHandshakeText(node: number, error: unknown): string | undefined {
+  const refusal = causeAmong(HANDSHAKE_FAILURES, error);
+  return refusal && `node ${node} runs, but cannot be used: ${refusal.message}`;
+}
+
+/** The error, or the first of its causes, that has one of these codes. */
+function causeAmong(codes: readonly string[], error: unknown): MemDbError | undefined {
+  if (!(error instanceof MemDbError)) return undefined;
+  return codes.includes(error.code) ? error : causeAmong(codes, error.cause);
+}
+
+/** An unresolved node counts as serving, and as a copy of the others in what they all share. */
+function healthOf(topology: ClusterTopology, reports: NodeReports, unresolved: Nodes): ClusterHealth {
   const nodes = new Map<number, NodeHealth>();
+  const { release, formats, keysFile } = [...reports.values()].find((report) => report !== undefined) ?? {};
+  for (const { number } of unresolved)
+    nodes.set(number, { serves: true, missing: [], limits: [], release, formats, keysFile });
   const failures: Record<string, number> = {};
   for (const [node, report] of reports) {
     if (report === undefined) continue;
@@ -200,6 +237,7 @@ function queuedReconfigurationsText(waiting: readonly string[]): string {
 function healthText(status: Status): string {
   const { health, replicas, copiesLost: lost } = status;
   if (health === 'healthy') return health;
+  if (health === 'unknown') return `${health}: the nodes that answer report no fault, but this machine cannot ask all`;
   const some = (count: number, what: string): string =>
     `${health}: ${count} of ${status.partitions} partitions ${what}`;
   if (status.partitionsWithoutQuorum > 0) return some(status.partitionsWithoutQuorum, 'have no quorum');

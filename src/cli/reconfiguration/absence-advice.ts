@@ -5,16 +5,26 @@ import { lossOf } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import { withApplications } from '../../provisioning/reconfiguration-room.js';
 import type { NodeReports } from '../cluster/nodes.js';
-import { unfencedNodes } from '../cluster/nodes.js';
+import { isReachedByOthers, unfencedNodes } from '../cluster/nodes.js';
 import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsOf } from './stateful-set.js';
 
-/** What happened to the nodes that do not answer, and how to undo it. Empty if there is nothing to say. */
-export function absenceAdvice(topology: ClusterTopology, reports: NodeReports): string[] {
+type Node = ClusterTopology['nodes'][number];
+
+/**
+ * What happened to the nodes that do not answer, and how to undo it. Empty if there is nothing to say. At the addresses of
+ * the nodes in `emptied`, a node answers that is in no cluster.
+ */
+export function absenceAdvice(
+  topology: ClusterTopology,
+  reports: NodeReports,
+  emptied: readonly number[] = [],
+): string[] {
   const nodes = unfencedNodes(topology, reports);
-  const isAway = (node: number): boolean => reports.get(node) === undefined;
-  const scaledDown = statefulSetsOf(nodes).flatMap((set) => scaledDownText(set, isAway) ?? []);
+  const isAway = (node: number): boolean => reports.get(node) === undefined && !isReachedByOthers(node, reports);
+  const isGone = (node: number): boolean => isAway(node) && !emptied.includes(node);
+  const scaledDown = statefulSetsOf(nodes).flatMap((set) => scaledDownText(set, isGone) ?? []);
   const stopped = nodes.filter(
-    ({ number }) => isAway(number) && [...reports.values()].some((report) => report?.stopped.includes(number)),
+    ({ number }) => isGone(number) && [...reports.values()].some((report) => report?.stopped.includes(number)),
   );
   const dead = nodes.find(({ number }) => isAway(number) && topology.owners.includes(number));
   const isUnexplained = dead !== undefined && scaledDown.length + stopped.length === 0;
@@ -22,7 +32,11 @@ export function absenceAdvice(topology: ClusterTopology, reports: NodeReports): 
     lostMajorityText(nodes, isAway) ??
     (isUnexplained ? impossibleRemovalText({ ...topology, nodes }, dead.number, (node) => !isAway(node)) : undefined);
   const { stranded } = lossOf(topology, topology.nodes.map(({ number }) => number).filter(isAway));
+  const isReplaceable = (node: Node): boolean =>
+    node.standing === 'member' &&
+    impossibleRemovalText({ ...topology, nodes }, node.number, (other) => !isAway(other)) === undefined;
   return [
+    ...nodes.filter(({ number }) => emptied.includes(number)).map((node) => emptiedText(node, isReplaceable(node))),
     ...(scaledDown.length > 0 || stopped.length === 0 ? scaledDown : [stoppedText(stopped)]),
     ...(lost === undefined ? [] : [lost]),
     ...(stranded.length === 0 || stranded.length === topology.partitions
@@ -31,6 +45,13 @@ export function absenceAdvice(topology: ClusterTopology, reports: NodeReports): 
           `${stranded.length} partitions have no quorum. ${contentsText(withApplications(topology, reports), stranded)}`,
         ]),
   ];
+}
+
+function emptiedText(node: Node, isReplaceable: boolean): string {
+  const found = `At the address of ${formatNodeList([node])} runs a node without its data, as after a lost volume or disk`;
+  return isReplaceable
+    ? `${found}. Put the data directory back, or fill the new node from the replicas: memdb replace ${node.number}`
+    : found;
 }
 
 /** Kubernetes scales a StatefulSet down by deleting its last pods. The cluster cannot tell that from their restart. */
@@ -47,7 +68,7 @@ function scaledDownText(set: StatefulSet, isAway: (node: number) => boolean): st
   );
 }
 
-function stoppedText(nodes: ClusterTopology['nodes']): string {
+function stoppedText(nodes: readonly Node[]): string {
   const [was, its, again] =
     nodes.length === 1
       ? ['was', 'its', 'it again, with its data directory']

@@ -10,6 +10,7 @@ export async function runCommand(
   connect: () => Promise<Client>,
   commands: RegisterCommand[],
   words: readonly string[],
+  unknownNames: ReadonlySet<string> = new Set(),
 ): Promise<{ code: number; text: string }> {
   let text = '';
   const write = (data: string | Uint8Array): void => {
@@ -20,6 +21,7 @@ export async function runCommand(
     writeOutput: write,
     writeError: write,
     outputDrained: async () => {},
+    canResolve: async (host: string) => !unknownNames.has(host),
     nowMs: () => ports.clock.monotonicMs(),
     pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
   } as Partial<CliIo> as CliIo;
