@@ -14,10 +14,15 @@ groups:
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} reaches no majority of the replicas of {{ $value }} partitions: reads and writes at quorum fail there" }
       - alert: MemDbWritesRefused
-        expr: sum without (operation, outcome) (increase(memdb_operations_failed_total{code=~"storage-full|memory-full"}[5m])) > 0
+        expr: sum without (operation, outcome) (increase(memdb_operations_failed_total{code=~"storage-full|memory-full", operation!~"get|contains|quorumGet|getMany|scan|range|query|resolve|counterParts|counterGet|counterScan"}[5m])) > 0
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} refuses writes: {{ $labels.code }}" }
+      - alert: MemDbRangesRefused
+        expr: increase(memdb_ranges_refused_total[5m]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "ranges of {{ or $labels.application \"keys without an application\" }} fail at {{ $labels.instance }}, since their index has no room: raise storage.max_memory, or delete keys" }
       - alert: MemDbLimitReached
         expr: memdb_limit_state == 2
         for: 1m
@@ -122,7 +127,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "Redis clients get CROSSSLOT at {{ $labels.instance }}, which many hide. The log line crossslot names their access key; replace it with one from memdb app create" }
       - alert: MemDbDatabaseFull
-        expr: sum without (command, error) (increase(memdb_redis_errors_total{error="OOM"}[5m])) > 0
+        expr: increase(memdb_redis_oom_errors_total[5m]) > 0
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "database {{ or $labels.database_name $labels.database }} answers OOM at {{ $labels.instance }}" }

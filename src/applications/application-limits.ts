@@ -20,6 +20,7 @@ import {
 import { isNearLimit, LIMIT_STATES } from '../model/limit-states.js';
 import type { Span } from '../model/span.js';
 import type { Telemetry } from '../ports/telemetry.js';
+import { oomErrorsOf, refusedRangesOf } from '../requests/refusal-counters.js';
 import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
 import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
@@ -158,10 +159,12 @@ export class ApplicationLimits {
       for (const [number, { database }] of this.#usage.rootsOf(tally).entries()) {
         const limit = this.#limitOf(tally, number, settings.get(database));
         limits.set(database, limit);
+        oomErrorsOf(this.#options.telemetry, database);
         if (limit.policy !== 'noeviction') evicting.push(number);
       }
       this.#evicting.set(tally, evicting);
       this.#registerGauges(name);
+      refusedRangesOf(this.#options.telemetry, name);
     }
     this.#chooseRelief();
     return limits;

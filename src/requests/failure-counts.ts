@@ -5,6 +5,7 @@ import {
 } from '../model/eviction-policy.js';
 import { isRead, OPERATIONS, operationName } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
+import { refusedRangesOf } from './refusal-counters.js';
 
 /** Error codes that a well-formed request can get. */
 const COMMON_ERROR_CODES = ['unavailable', 'overloaded'];
@@ -16,6 +17,8 @@ interface Failure {
   readonly code: string;
   readonly outcome: string;
   readonly message?: string;
+  /** Set for a range whose index has no room: whose keys it lists. */
+  readonly application?: string;
 }
 
 /** Operations that were answered with an error, by kind, code and outcome: `operations_failed_total`. */
@@ -31,6 +34,7 @@ export class FailureCounts {
    */
   constructor(telemetry: Telemetry) {
     this.#telemetry = telemetry;
+    refusedRangesOf(telemetry, '');
     for (const { name, effect } of OPERATIONS) {
       if (effect === undefined) continue;
       const writes = effect === 'writes';
@@ -42,14 +46,15 @@ export class FailureCounts {
   }
 
   /** Counts a failed operation by its error code and outcome. Opcodes that do not access client data are ignored. */
-  count(opcode: number, { code, outcome, message }: Failure): void {
+  count(opcode: number, { code, outcome, message, application }: Failure): void {
     const operation = operationName(opcode);
     // A read that finds a collection has its answer: MGET, an export and the key browser go on from there.
     if (operation === undefined || (code === 'wrong-type' && isRead(opcode))) return;
     this.#getOrCreateCounter(operation, code, outcome).value++;
     this.#recent[0].set(code, (this.#recent[0].get(code) ?? 0) + 1);
-    // A database at its own limit says nothing about the memory of this node.
-    if (
+    if (application !== undefined) refusedRangesOf(this.#telemetry, application).value++;
+    // A refused range, or a database at its own limit, does not say that this node refuses writes.
+    else if (
       message !== DATABASE_FULL_MESSAGE &&
       message !== APPLICATION_FULL_MESSAGE &&
       message !== TOO_MANY_TOMBSTONES_MESSAGE

@@ -28,6 +28,8 @@ export function noRoomError(scopes: NameScopes, stem: string, members: readonly 
   const lasting = {
     ...refusal('memory-full', scopes.noRoomMessage(stem, ` on node ${members.join(' and ')}`)),
     isLasting: true,
+    // The root is the key prefix of the application, which ends with a colon.
+    application: scopes.root.slice(0, -1),
   };
   return lasting;
 }

@@ -1,5 +1,7 @@
+import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
+import { oomErrorsOf } from '../../requests/refusal-counters.js';
 import type { Fields } from '../commands/core/command-context.js';
 import { findCommand } from '../commands/table.js';
 
@@ -55,6 +57,7 @@ export class Traffic {
     );
     this.#errorsMetric(0, UNKNOWN_COMMAND, 'ERR');
     this.#commandsMetric(0, UNKNOWN_COMMAND);
+    for (let database = 0; database <= PARTITIONED_DATABASES; database++) oomErrorsOf(telemetry, database);
     this.of(0);
   }
 
@@ -70,6 +73,7 @@ export class Traffic {
         earlier: { receivedBytes: 0, sentBytes: 0 },
       };
       this.#databases.set(database, traffic);
+      oomErrorsOf(this.#telemetry, database);
     }
     return traffic;
   }
@@ -94,6 +98,7 @@ export class Traffic {
     error.count++;
     error.metric.value++;
     if (kind === 'CROSSSLOT') this.#crossSlots.value++;
+    if (kind === 'OOM') oomErrorsOf(this.#telemetry, database).value++;
   }
 
   /** INFO counts from zero for these databases, which a new application has got. The metrics go on. */

@@ -85,6 +85,9 @@ tests:
       - { series: 'memdb_memory_max_bytes{job="memdb",instance="a1"}', values: "1000x20" }
       - { series: 'memdb_operations_failed_total{job="memdb",instance="a1",operation="set",code="storage-full",outcome="not-applied"}', values: "0x10 1x10" }
       - { series: 'memdb_operations_failed_total{job="memdb",instance="a1",operation="set",code="memory-full",outcome="not-applied"}', values: "0x20" }
+      - { series: 'memdb_operations_failed_total{job="memdb",instance="a2",operation="range",code="memory-full",outcome="not-applied"}', values: "0x10 2x10" }
+      - { series: 'memdb_ranges_refused_total{job="memdb",instance="a2",application="shop"}', values: "0x10 1x10" }
+      - { series: 'memdb_ranges_refused_total{job="memdb",instance="a2"}', values: "0x10 1x10" }
     alert_rule_test:
       - alertname: MemDbDiskFilling
         eval_time: 12m
@@ -103,6 +106,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a1, code: storage-full }
             exp_annotations: { summary: "a1 refuses writes: storage-full" }
+      - alertname: MemDbRangesRefused
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, instance: a2, application: shop }
+            exp_annotations: { summary: "ranges of shop fail at a2, since their index has no room: raise storage.max_memory, or delete keys" }
+          - exp_labels: { severity: warning, job: memdb, instance: a2 }
+            exp_annotations: { summary: "ranges of keys without an application fail at a2, since their index has no room: raise storage.max_memory, or delete keys" }
 
   - name: a limit comes near and is reached, without a client that is refused
     interval: 1m
@@ -260,7 +270,7 @@ tests:
       - { series: 'memdb_redis_authentication_failures_total{job="memdb",instance="a1"}', values: "0x5 20x30" }
       - { series: 'memdb_redis_authentication_failures_total{job="memdb",instance="a4"}', values: "0x5 2x30" }
       - { series: 'memdb_redis_crossslot_errors_total{job="memdb",instance="a2"}', values: "0x5 1x30" }
-      - { series: 'memdb_redis_errors_total{job="memdb",instance="a3",database="32",command="set",error="OOM"}', values: "1+60x35" }
+      - { series: 'memdb_redis_oom_errors_total{job="memdb",instance="a3",database="32"}', values: "0x7 60x28" }
       - { series: 'memdb_redis_errors_total{job="memdb",instance="a4",database="32",command="evalsha",error="NOSCRIPT"}', values: "1+60x35" }
     alert_rule_test:
       - alertname: MemDbRedisPasswordsWrong
