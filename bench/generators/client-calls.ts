@@ -40,4 +40,9 @@ export const CLIENT_CALLS: Readonly<Record<string, (db: ClientLibrary, keys: rea
     });
   },
   add: (db, keys) => repeated((key) => db.counter(keys[key]).add(1n, { consistency: 'quorum' })),
+  'hot-update': (db, [key]) => {
+    const stock = db.json?.<{ sold: number }>();
+    assert.ok(stock, 'this library has no update');
+    return { store: async () => {}, call: () => stock.update(key, ({ sold } = { sold: 0 }) => ({ sold: sold + 1 })) };
+  },
 };

@@ -8,6 +8,8 @@ export interface ClientLibrary {
   quorumGet(key: string): Promise<{ readonly value: ArrayLike<unknown> | null | undefined }>;
   cas(key: string, expected: string | undefined, value: string): Promise<boolean>;
   counter(key: string): { add(amount: bigint, options: { consistency: 'quorum' }): Promise<unknown> };
+  /** Only MemDB's client has typed values. */
+  json?<Value>(): { update(key: string, change: (value?: Value) => Value): Promise<Value> };
 }
 
 export type LibraryName = 'memdb' | 'ioredis' | 'etcd3';

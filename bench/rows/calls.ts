@@ -31,6 +31,7 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'crowd-set': [{ call: 'set', callers: 3000, clients: 3 }],
   'crowd-cas': [{ call: 'cas', callers: 3000, clients: 3 }],
   'crowd-get': [{ call: 'get', callers: 3000, clients: 3 }],
+  'hot-update': [{ call: 'hot-update' }],
 };
 const CHOICES = { loads: Object.keys(LOADS), peers: ['valkey', 'etcd', 'application', 'tls'] };
 const CALLERS = 64;
@@ -52,7 +53,9 @@ export const calls: Part = {
     const stores = await startStores(context);
     const traffic = new Traffic();
     for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
-      const able = stores.filter(({ library }) => library !== 'etcd3' || load !== 'add');
+      const able = stores.filter(({ library }) =>
+        load === 'hot-update' ? library === 'memdb' : library !== 'etcd3' || load !== 'add',
+      );
       await attempt(context, load, () => measureLoad(context, load, able, traffic));
     }
     context.notes.push(...traffic.notes);

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { type Client, connect } from '@memdb/client';
+import { type Client, connect, keyOf } from '@memdb/client';
 import type { ApplicationsReport } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { Queue, Worker } from 'bullmq';
@@ -19,7 +19,7 @@ const ORDERS_MAX = Math.ceil(OUTAGE_MS / 100);
 const JOBS_MAX = Math.ceil(OUTAGE_MS / 25);
 /** The producer waits for the worker, so that a busy machine does not fill the limit with jobs. */
 const BACKLOG_MAX = 200;
-/** Enough that none reaches the shop's limit of orders. */
+/** Enough that no two checkouts share a cart. */
 const CUSTOMERS = 400;
 const CENTS = 300;
 const FLOOD = fileURLToPath(new URL('flood-main.js', import.meta.url));
@@ -89,10 +89,13 @@ test('a shop and BullMQ are refused nothing and lose nothing, with a node dead a
 
   await cluster.kill(2);
   const killedMs = performance.now();
-  const numbers: number[] = [];
+  const orderKeys: string[] = [];
   const peaks: Record<string, number> = {};
   const order = async (number: number): Promise<void> => {
-    numbers.push(await shop.order(`customer ${number % CUSTOMERS}`, 'tea'));
+    const customer = `customer ${number % CUSTOMERS}`;
+    await shop.addToCart(customer, 'tea');
+    orderKeys.push(await shop.checkOut(customer));
+    await shop.takeJob();
     await db.set(`receipt:${number}`, `${number}`);
   };
   const addJob = async (number: number): Promise<void> => {
@@ -126,7 +129,7 @@ test('a shop and BullMQ are refused nothing and lose nothing, with a node dead a
   flood.signal('SIGTERM');
   const flooded = JSON.parse(`${(await flood.ended).stdout}`);
   t.log(`a node was dead for ${Math.round((performance.now() - killedMs) / 1000)} s; each limit is ${LIMIT_MIB} MiB`);
-  t.log(`shop: ${SESSIONS} values expired, ${numbers.length} orders; ${JSON.stringify(db.stats)}`);
+  t.log(`shop: ${SESSIONS} values expired, ${orderKeys.length} orders; ${JSON.stringify(db.stats)}`);
   t.log(`BullMQ: ${jobs} jobs added, ${done.size} done, ${errors.length} errors`);
   t.log(`neighbour: ${JSON.stringify(flooded)}`);
   t.log(`highest use, in percent of the limit: ${JSON.stringify(peaks)}`);
@@ -138,9 +141,9 @@ test('a shop and BullMQ are refused nothing and lose nothing, with a node dead a
   // The node that was dead is now part of every quorum.
   await cluster.start(2);
   await cluster.kill(3);
-  t.is(new Set(numbers).size, orders);
+  t.is(new Set(orderKeys).size, orders);
   t.deepEqual(await shop.report(), { orders, cents: orders * CENTS });
-  t.is(await shop.restock('tea', 0, CENTS), ORDERS_MAX - orders);
-  const receipts = await db.getMany(numbers.map((_, number) => `receipt:${number}`));
+  t.is(await db.atomic().get(keyOf('stock', 'tea')), `${ORDERS_MAX - orders}`);
+  const receipts = await db.getMany(orderKeys.map((_, number) => `receipt:${number}`));
   t.is(receipts.filter(({ value }, number) => value === `${number}`).length, orders);
 });

@@ -1,4 +1,4 @@
-import { type Client, MemDbError } from '@memdb/client';
+import { type Client, keyOf, MemDbError, prefixOf } from '@memdb/client';
 import test from 'ava';
 import { Shop } from '../../../examples/shop/shop.js';
 import { deadlineMs, within } from './events.js';
@@ -17,10 +17,9 @@ interface Kind {
   page(db: Client, cursor: string | undefined): Promise<{ numbers: number[]; cursor: string | undefined }>;
 }
 
-const keyOf = (customer: string, number: number): string => `orders-of:${customer}:${`${number}`.padStart(12, '0')}`;
 const orderOf = (customer: string, number: number): [string, string] => [
-  keyOf(customer, number),
-  JSON.stringify({ customer, item: 'tea', cents: number }),
+  keyOf('order', customer, number),
+  JSON.stringify({ items: { tea: 1 }, cents: number }),
 ];
 
 const KINDS: Record<string, Kind> = {
@@ -34,7 +33,9 @@ const KINDS: Record<string, Kind> = {
   'the leaderless store': {
     store: (db) => db,
     page: async (db, cursor) => {
-      const range = db.json<{ cents: number }>().range({ prefix: 'orders-of:c7:', reverse: true, limit: PAGE, cursor });
+      const range = db
+        .json<{ cents: number }>()
+        .range({ prefix: prefixOf('order', 'c7'), reverse: true, limit: PAGE, cursor });
       const numbers: number[] = [];
       for await (const { value } of range) numbers.push(value.cents);
       return { numbers, cursor: range.cursor };

@@ -22,6 +22,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   atomic: 6,
   locks: 8,
   transactions: 6,
+  checkouts: 6,
   'atomic-reads': 6,
   'atomic-limits': 4,
   'tiny-databases': 6,

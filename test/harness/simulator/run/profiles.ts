@@ -1,6 +1,7 @@
 import {
   FORMAT_APPLICATIONS,
   FORMAT_COLLECTIONS,
+  FORMAT_COMMITS,
   FORMAT_DATABASE_LIMITS,
   FORMAT_RANGES,
   FORMAT_WHOLE_REDIS,
@@ -15,6 +16,7 @@ import { LimitedDatabases } from '../actors/atomic/limited-databases.js';
 import { ReadKeys } from '../actors/atomic/read-keys.js';
 import { SharedConnections } from '../actors/atomic/shared-connections.js';
 import { TinyDatabases } from '../actors/atomic/tiny-databases.js';
+import { Checkouts } from '../actors/client/checkouts.js';
 import { EndingCounters } from '../actors/client/ending-counters.js';
 import { Lenders } from '../actors/client/lenders.js';
 import { LibraryLocks } from '../actors/client/library-locks.js';
@@ -359,6 +361,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Transactions of the client library, whose programs are paused and cut off. */
   transactions: (random) => ({ ...withIncidents(LibraryTransactions, random), formatMin: FORMAT_COLLECTIONS }),
+  /** Transactions on collections and numbers, bursts of updates, and deleted ranges. */
+  checkouts: (random) => ({ ...withIncidents(Checkouts, random), formatMin: FORMAT_COMMITS }),
   /** Locks and elections of the client library, whose programs are paused, cut off and killed, and have wrong clocks. */
   locks: (random) => ({ ...withIncidents(LibraryLocks, random), formatMin: FORMAT_COLLECTIONS }),
   /** Counters that expire, are deleted, purged within moments, and used again, also amid wrong clocks and cut links. */

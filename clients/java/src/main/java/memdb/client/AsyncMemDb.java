@@ -152,6 +152,21 @@ public final class AsyncMemDb {
     return Call.futureOf(() -> calls.setManyBytes(entries, options));
   }
 
+  /** As {@link MemDb#deleteMany}. */
+  public CompletableFuture<List<KeyResult<Void>>> deleteMany(Collection<String> keys, Option... options) {
+    return Call.futureOf(() -> calls.deleteMany(keys, Arguments::bytes, options));
+  }
+
+  /** As {@link MemDb#deleteManyBytes}. */
+  public CompletableFuture<List<KeyResult<Void>>> deleteManyBytes(Collection<byte[]> keys, Option... options) {
+    return Call.futureOf(() -> calls.deleteMany(keys, byte[]::clone, options));
+  }
+
+  /** As {@link MemDb#deleteRange}. */
+  public CompletableFuture<Long> deleteRange(Range range, Option... options) {
+    return Call.futureOf(() -> calls.deleteRange(range, options));
+  }
+
   /** As {@link MemDb#counter(String)}. An invalid name throws at once. */
   public AsyncCounter counter(String name) {
     return counter(Arguments.bytes(name));

@@ -70,6 +70,11 @@ abstract class Call<T> implements Receiver<T> {
     start();
   }
 
+  /** Aborts a call that {@link #startInside} has made, unless it has ended. */
+  final void abortInside() {
+    if (!isEnded) abort();
+  }
+
   /** Makes the call. An exception for invalid arguments also goes into the future. */
   static <T> CompletableFuture<T> futureOf(Supplier<Call<T>> call) {
     try {

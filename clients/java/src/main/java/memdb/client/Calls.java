@@ -99,6 +99,19 @@ final class Calls {
     return setMany(Arguments.given("collection of entries", entries), byte[]::clone, options);
   }
 
+  <K> DeleteMany deleteMany(Collection<K> keys, Function<K, byte[]> toBytes, Option[] options) {
+    new Choices("deleteMany", Choices.CONSISTENCY, options);
+    List<byte[]> names = new ArrayList<>();
+    for (K key : Arguments.given("collection of keys", keys)) names.add(toBytes.apply(Arguments.given("key", key)));
+    return new DeleteMany(engine, names, key -> delete(key, options));
+  }
+
+  Call<Long> deleteRange(Range range, Option[] options) {
+    new Choices("deleteRange", Choices.CONSISTENCY, options);
+    Option[] copied = options.clone();
+    return new DeleteRange(engine, range, copied, keys -> deleteMany(keys, key -> key, copied));
+  }
+
   Call<Long> add(byte[] name, long amount, boolean subtracts, CounterTerms terms, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);

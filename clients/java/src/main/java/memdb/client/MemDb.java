@@ -206,6 +206,31 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
+   * Deletes many keys of any type, without atomicity. It takes the options of {@code delete}.
+   *
+   * @return a result for each key, in their order; <b>a key that fails does not fail the call</b>
+   */
+  public List<KeyResult<Void>> deleteMany(Collection<String> keys, Option... options) {
+    return calls.deleteMany(keys, Arguments::bytes, options).await();
+  }
+
+  /** As {@link #deleteMany}, with bytes. */
+  public List<KeyResult<Void>> deleteManyBytes(Collection<byte[]> keys, Option... options) {
+    return calls.deleteMany(keys, byte[]::clone, options).await();
+  }
+
+  /**
+   * Deletes the keys of a range, which must have a prefix, a start or an end. It works in steps of up to 1,000 keys,
+   * each with its own timeout, and can be repeated after a failure. A key that is written meanwhile may be deleted or
+   * may stay.
+   *
+   * @return the number of deleted keys
+   */
+  public long deleteRange(Range range, Option... options) {
+    return calls.deleteRange(range, options).await();
+  }
+
+  /**
    * {@return the keys that begin with the prefix, in no particular order} The empty prefix asks for all. A key that
    * exists throughout the scan is listed once. One that is written or deleted meanwhile may be missing.
    */

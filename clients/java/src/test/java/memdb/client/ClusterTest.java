@@ -137,6 +137,24 @@ class ClusterTest {
     }
   }
 
+  @Test
+  void manyKeysAndRangesAreDeleted() {
+    try (MemDb inside = MemDb.builder(URL).keyPrefix("gone:").connectTimeout(Checks.PATIENCE).connect()) {
+      inside.setMany(IntStream.range(0, 1100).boxed().collect(Collectors.toMap(at -> Keys.of("a", at), at -> "v")));
+      inside.hash(Keys.of("a", "hash")).set("f", "v");
+      inside.set("a", "v");
+      List<KeyResult<Void>> results = inside.deleteMany(List.of(Keys.of("a", 0), "", "none"));
+      assertEquals(List.of(false, true, false), results.stream().map(one -> one.error().isPresent()).toList());
+      Range all = Range.prefix(Keys.prefix("a"));
+      for (Range slip : List.of(Range.all(), Range.prefix("").start(""), all.limit(5), all.delimiter(":"))) {
+        refusal(ErrorCode.BAD_REQUEST, () -> inside.deleteRange(slip));
+      }
+      assertEquals(2, inside.deleteRange(all.start(Keys.of("a", 9)).end(Keys.of("a", 11)), Consistency.SERIAL));
+      assertEquals(List.of(1098L, 0L), List.of(inside.async().deleteRange(all).join(), inside.deleteRange(all)));
+      assertEquals(List.of("a"), inside.keys("").stream().toList());
+    }
+  }
+
   /** The TypeScript client has written the keys, and made the cursor after the first row. */
   @Test
   void aRangeHasFoldersAndCollectionsAndTheCursorsOfTypeScript() {

@@ -116,6 +116,24 @@ class CursorTest extends WithFakeNodes {
     Checks.says("not behind", failure(ErrorCode.BAD_REQUEST, Outcome.NOT_APPLIED, key));
   }
 
+  @Test
+  void deleteRangeListsInNoOrderWhereNoIndexFitsAndSaysThatItHasHadAnEffect() {
+    connect(1);
+    CompletableFuture<Long> count = async.deleteRange(Range.all().start("b").end("d"));
+    asked(1).refuseAtLastingLimit();
+    BodyWriter page = new BodyWriter(28).u8(1).zeros(11).u32(4);
+    for (char key : "dbac".toCharArray()) page.u16(1).u8(key);
+    asked(1).reply(0, page.finish());
+    FakeNode.Asked first = asked(1);
+    assertEquals("b=c=", first.entry() + asked(1).entry());
+    first.confirm();
+    untilStatistics("one key is deleted", statistics -> statistics.succeeded() == 2);
+    assertTrue(count.cancel(true));
+    Throwable cancelled = Checks.result(count.handle((value, error) -> error));
+    Checks.says("At least 1 of", Checks.is(ErrorCode.ABORTED, Outcome.UNKNOWN, cancelled.getCause()));
+    assertNothingMoreIsSent();
+  }
+
   private long chunksOfNodeTwo() {
     return engine.loop.get(() -> engine.dispatcher.routes.pick(0, 1).chunks);
   }
