@@ -86,12 +86,10 @@ export class Shop {
     const recent = this.#db.counter(keyOf('ratings', customer), { ttlMs: 60_000 });
     const { added, retryAfterMs = 0 } = await recent.tryAdd(1n, { max: BigInt(RATINGS_PER_MINUTE) });
     if (!added) throw new Error(`too many ratings; try again in ${Math.ceil(retryAfterMs / 1000)} s`);
-    const rating = await this.#db
-      .json(RatingSchema)
-      .update(keyOf('rating', item), (old = { votes: 0, stars: 0 }) => ({
-        votes: old.votes + 1,
-        stars: old.stars + stars,
-      }));
+    const rating = await this.#db.json(RatingSchema).update(keyOf('rating', item), (old = { votes: 0, stars: 0 }) => ({
+      votes: old.votes + 1,
+      stars: old.stars + stars,
+    }));
     return rating.stars / rating.votes;
   }
 

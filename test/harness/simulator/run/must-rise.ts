@@ -63,6 +63,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'transactions_refused',
     'atomic_pages',
   ],
+  checkouts: ['carts_ordered', 'carts_sold_out', 'jobs_shipped', 'updates_stored', 'ranges_deleted'],
   locks: ['locks_granted', 'locks_lost', 'locks_tried', 'leaders_read'],
   functions: ['functions_called'],
   'endless-scripts': ['scripts_killed'],
