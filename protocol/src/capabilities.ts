@@ -87,6 +87,8 @@ const FIRST_FORMATS = {
   evenApplications: 7,
   /** An application can give databases back, and take further ones. */
   resizedApplications: 7,
+  /** A write can have terms, so that it may be repeated, and a key keeps the result of a client's `change`. */
+  repeats: 8,
   /** Nodes route around a peer after a short silence, and refuse the probe of a client while they cannot serve. */
   quickSilence: 8,
 } as const;

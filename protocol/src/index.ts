@@ -256,6 +256,7 @@ export {
 export * from './servers.js';
 export { spareBuffers } from './spare-buffers.js';
 export * from './stamp.js';
+export * from './terms.js';
 export * from './tls-failure.js';
 export {
   copiesLost,

@@ -130,6 +130,11 @@ export const Flag = {
   collection: 32,
   /** In the reply to a `query` or `execute` between nodes: the frame has only a part of it. */
   part: 64,
+  /** In a write: the frame ends with these of its `Terms`, in this order. They need cluster format 8. */
+  bound: 256,
+  floor: 512,
+  since: 1024,
+  followedUpTo: 2048,
 } as const;
 
 /** How many replicas an operation waits for. */

@@ -1,6 +1,6 @@
 import type { Deadline } from '../requests/deadlines.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
-import { OVERWRITTEN_BY_LATER_WRITE_ERROR, WRITE_TIMEOUT } from '../requests/write-errors.js';
+import { WRITE_TIMEOUT } from '../requests/write-errors.js';
 
 /**
  * A pending write that replicas refused as stale, and that a later write of this node to the same key has overwritten.
@@ -60,12 +60,12 @@ export class OvertakenWrites {
 
   /**
    * Fails, with an unknown outcome, the overtaken writes that wait for the write at `lsn`. Called when that write is
-   * resubmitted through Paxos.
+   * resubmitted through Paxos, or cannot be stamped again.
    */
-  failWritesWaitingFor(lsn: number): void {
+  failWritesWaitingFor(lsn: number, why: ReplyError): void {
     this.#writes = this.#writes.filter((write) => {
       if (write.lsn !== lsn) return true;
-      this.#replies.error(write.target, write.opcode, write.correlation, OVERWRITTEN_BY_LATER_WRITE_ERROR);
+      this.#replies.error(write.target, write.opcode, write.correlation, why);
       return false;
     });
   }

@@ -26,8 +26,10 @@ import {
   KEY_BECAME_SERIAL_ERROR,
   MAX_ENTRIES_REACHED,
   OVERWRITTEN_BY_LATER_WRITE_ERROR,
+  PAST_STAMP_BOUND,
   REPLICAS_HANG,
   RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR,
+  SUPERSEDED_PAST_STAMP_BOUND,
   WRITE_TIMEOUT,
 } from '../requests/write-errors.js';
 import type { Admission } from '../storage/log/options.js';
@@ -55,7 +57,7 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
  * and answers when enough of them have it durably (docs/design/quorum.md#writes). If too many replicas refuse it
  * because they have a newer version, it gets a higher stamp.
  *
- * Invariant: a write is refused as not-applied only before it is appended.
+ * Invariants: a write is refused as not-applied only before it is appended, and no stamp of a write exceeds its bound.
  */
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
@@ -181,6 +183,10 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     const currentCounter = store.found.counter;
+    if (!lamport.isBelow(request.terms.bound, currentCounter)) {
+      replies.error(target, opcode, correlation, PAST_STAMP_BOUND);
+      return;
+    }
     const counter = lamport.next(currentCounter);
     if (counter === 0) {
       replies.error(target, opcode, correlation, CLOCK_LEASE_EXHAUSTED);
@@ -330,11 +336,15 @@ export class KeyWrites extends WriteQueues {
     const set = this.replicaSetOfQueue(lane);
     const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdoptedByPaxos(set, queue.refused(slot));
     const length = valueStart + valueLength - keyStart + RECORD_HEADER_BYTES;
+    const superseding = queue.supersedingCounter(slot);
+    const isWithinBound = lamport.isBelow(request.terms.bound, superseding);
     const counter =
-      store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.supersedingCounter(slot)) : 0;
+      isWithinBound && store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(superseding) : 0;
     queue.markAnswered(slot);
     if (counter === 0) {
-      replies.error(target, opcode, correlation, RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR);
+      const why = isWithinBound ? RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR : SUPERSEDED_PAST_STAMP_BOUND;
+      this.#overwrittenPendingWrites.failWritesWaitingFor(oldLsn, why);
+      replies.error(target, opcode, correlation, why);
       return;
     }
     this.#retriesWithNewTimestampMetric.value++;
@@ -401,6 +411,7 @@ export class KeyWrites extends WriteQueues {
     request.correlation = queue.correlation(slot);
     request.deadlineMs = queue.deadlineMs(slot);
     request.isPatient = queue.isPatient(slot);
+    queue.copyTermsTo(request, slot);
     const { keyValue } = request;
     keyValue.bytes = bytes;
     keyValue.view = view;
@@ -438,7 +449,7 @@ export class KeyWrites extends WriteQueues {
     const id = operationIdOfStamp({ counter: queue.counter(slot), node: this.#options.self });
     queue.markAnswered(slot);
     // There is no callback when the round ends, so the writes that this one has overtaken fail now.
-    this.#overwrittenPendingWrites.failWritesWaitingFor(lsn);
+    this.#overwrittenPendingWrites.failWritesWaitingFor(lsn, OVERWRITTEN_BY_LATER_WRITE_ERROR);
     if (queue.mayBeAdopted(slot)) this.#options.replies.error(target, opcode, correlation, KEY_BECAME_SERIAL_ERROR);
     else this.#options.onSerial(request, id);
   }

@@ -1,3 +1,5 @@
+import { STAMP_WINDOW, STAMP_WINDOW_MAX } from '@memdb/protocol';
+
 /**
  * The node's Lamport clock (Lamport 1978, "Time, Clocks, and the Ordering of Events", section 2) under a lease.
  *
@@ -16,6 +18,8 @@ export interface LamportClockOptions {
   readonly start: number;
   /** Durably records that timestamps up to `end` are reserved, then calls `done`. Never called again before `done`. */
   readonly lease: (end: number, done: () => void) => void;
+  /** Monotonic time, which is read only when the clock jumps. */
+  readonly nowMs: () => number;
 }
 
 /**
@@ -31,6 +35,12 @@ export const CLIENT_COUNTER_MAX: number = 2 ** 52;
 export const CLIENT_COUNTER_JUMP_MAX: number = 2 ** 32;
 /** A promotion raises the clocks by at least this much. */
 export const PROMOTION_COUNTER_JUMP: number = 2 ** 40;
+/**
+ * Repeated writes may raise the clock by one window a second, and by 1,024 windows at once. At that rate they use up the lead of
+ * a promotion in 48 days.
+ */
+const JUMP_STAMPS_PER_MS: number = STAMP_WINDOW / 1000;
+export const JUMP_STAMPS_MAX: number = 1024 * STAMP_WINDOW;
 
 export class LamportClock {
   /** The clock's value: the highest Lamport counter used or seen so far. Every outgoing frame carries it. */
@@ -38,11 +48,16 @@ export class LamportClock {
   #leaseEnd: number;
   #leasing = false;
   readonly #lease: LamportClockOptions['lease'];
+  readonly #nowMs: () => number;
+  /** How far repeats could still raise the clock at `#jumpedMs`. The jumps of other nodes count too, so the rate is the cluster's. */
+  #jumpStamps: number = JUMP_STAMPS_MAX;
+  #jumpedMs = 0;
 
   constructor(options: LamportClockOptions) {
     this.current = options.start;
     this.#leaseEnd = options.start;
     this.#lease = options.lease;
+    this.#nowMs = options.nowMs;
   }
 
   /** Whether the durably reserved range of timestamps (the lease) still has one left to issue. */
@@ -52,7 +67,34 @@ export class LamportClock {
 
   /** Advances the clock to a counter that is trusted. */
   observe(counter: number): void {
-    if (counter > this.current) this.current = counter;
+    if (counter <= this.current) return;
+    // A longer step comes from a restart, a promotion or a restore.
+    if (counter - this.current >= STAMP_WINDOW / 2)
+      this.#chargeJump(Math.min(counter - this.current, STAMP_WINDOW_MAX));
+    this.current = counter;
+  }
+
+  /** Advances the clock to the floor of a repeated write. Returns false, and does nothing, if repeats have raised it too fast. Hot path. */
+  jumpTo(floor: number): boolean {
+    if (floor <= this.current) return true;
+    this.#chargeJump(0);
+    if (floor - this.current > this.#jumpStamps) return false;
+    this.#jumpStamps -= floor - this.current;
+    this.current = floor;
+    return true;
+  }
+
+  #chargeJump(stamps: number): void {
+    const nowMs = this.#nowMs();
+    const earned = Math.max(0, nowMs - this.#jumpedMs) * JUMP_STAMPS_PER_MS;
+    this.#jumpStamps = Math.max(0, Math.min(JUMP_STAMPS_MAX, this.#jumpStamps + earned) - stamps);
+    this.#jumpedMs = nowMs;
+  }
+
+  /** Whether the next counter above `watermark` is at most `bound`. If not, the counter of each reply shows that. Hot path. */
+  isBelow(bound: number, watermark: number): boolean {
+    this.observe(watermark);
+    return this.current < bound;
   }
 
   /**
@@ -67,7 +109,7 @@ export class LamportClock {
   observeClientCounter(counter: number): boolean {
     if (counter <= this.current) return true;
     if (counter >= CLIENT_COUNTER_MAX || counter - this.current > CLIENT_COUNTER_JUMP_MAX) return false;
-    this.current = counter;
+    this.observe(counter);
     return true;
   }
 

@@ -73,6 +73,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
       saveClockLeaseBound(store, mark);
       wiring.onLease(done);
     },
+    nowMs: () => turn.nowMs,
   });
   const failures = new FailureCounts(telemetry);
   const replies = new Replies(lamport, turn, failures, wiring.epoch, wiring.number);

@@ -29,6 +29,8 @@ export class PendingWrites {
   #lsn: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #lamportCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #deadlineMs: Float64Array = new Float64Array(INITIAL_CAPACITY);
+  #bound: Float64Array = new Float64Array(INITIAL_CAPACITY);
+  #since: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #correlation: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** For each write, a bit mask of the replicas that refused it because they hold a newer version. */
@@ -61,6 +63,8 @@ export class PendingWrites {
     this.#lsn[slot] = lsn;
     this.#lamportCounter[slot] = counter;
     this.#deadlineMs[slot] = request.deadlineMs;
+    this.#bound[slot] = request.terms.bound;
+    this.#since[slot] = request.terms.since;
     this.#correlation[slot] = request.correlation;
     this.#opcode[slot] = request.opcode;
     this.#refusingReplicasMask[slot] = 0;
@@ -91,6 +95,11 @@ export class PendingWrites {
   }
   deadlineMs(slot: number): number {
     return this.#deadlineMs[slot];
+  }
+  /** The clock has passed the floor already. */
+  copyTermsTo({ terms }: Request, slot: number): void {
+    terms.bound = this.#bound[slot];
+    terms.since = this.#since[slot];
   }
   isPatient(slot: number): boolean {
     return (this.#flags[slot] & PATIENT) !== 0;
@@ -174,6 +183,7 @@ export class PendingWrites {
     request.opcode = queue.opcode(slot);
     request.correlation = queue.correlation(slot);
     request.deadlineMs = queue.deadlineMs(slot);
+    queue.copyTermsTo(request, slot);
     request.keyValue.hash = queue.hash(slot);
     const record = { segment, offset: queue.offset(slot), bytes: queue.#recordBytes[slot] };
     this.push(request, queue.lsn(slot), queue.counter(slot), record);
@@ -246,6 +256,8 @@ export class PendingWrites {
     this.#lsn = moved(this.#lsn, new Float64Array(capacity));
     this.#lamportCounter = moved(this.#lamportCounter, new Float64Array(capacity));
     this.#deadlineMs = moved(this.#deadlineMs, new Float64Array(capacity));
+    this.#bound = moved(this.#bound, new Float64Array(capacity));
+    this.#since = moved(this.#since, new Float64Array(capacity));
     this.#correlation = moved(this.#correlation, new Uint32Array(capacity));
     this.#opcode = moved(this.#opcode, new Uint8Array(capacity));
     this.#keyHash = moved(this.#keyHash, new Uint32Array(capacity));

@@ -1,3 +1,4 @@
+import { Terms } from '@memdb/protocol';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { isRead } from '../model/operation-table.js';
 import type { ArrivingReply } from './long-replies.js';
@@ -28,13 +29,28 @@ export class ForwardedRequest<Operation> {
   /** Sequence number, so that requests keep their order when they move to another replica; 0 in a free slot. */
   order = 0;
   bytes = 0;
-  /** Of a plain request. The body is kept only for a read, which can be sent again. */
+  /** Of a plain request. The body is kept only if it can be sent again. */
   replicas: Uint16Array | undefined;
   body: Uint8Array | undefined;
   /** A serial operation. It `isHeld` while it waits for its key's window, and has not been sent. */
   operation: Operation | undefined;
   isHeld = false;
   arriving: ArrivingReply | undefined;
+  readonly terms: Terms = new Terms();
+  /** The rest is for `RepeatedWrites`. The window is 0 unless this node repeats the write. */
+  window = 0;
+  sentAtCounter = 0;
+  /** Whether a later write of its connection to its key has ended. */
+  isPassed = false;
+  /** Whether it is not repeated, but ends with a later write, which has it among its `overwritten`. */
+  isOverwritten = false;
+  overwritten: Ticket<Operation>[] | undefined;
+}
+
+/** Refers to a request while its slot still has that `order`. */
+export interface Ticket<Operation> {
+  readonly forwarded: ForwardedRequest<Operation>;
+  readonly order: number;
 }
 
 /** The unanswered requests that this node has forwarded, in pooled slots. Hot path. */
@@ -56,7 +72,7 @@ export class ForwardedRequests<Operation> {
 
   /** Records a forwarded request in a free slot; returns undefined if all slots are in use. */
   add(
-    { opcode, correlation, deadlineMs, isPatient }: Omit<ReplyContext, 'target'>,
+    { opcode, correlation, deadlineMs, isPatient, terms }: Omit<ReplyContext, 'target'> & { readonly terms: Terms },
     target: ReplyTarget,
     hash: number,
     bytes: number,
@@ -71,6 +87,7 @@ export class ForwardedRequests<Operation> {
     forwarded.correlation = correlation;
     forwarded.deadlineMs = deadlineMs;
     forwarded.isPatient = isPatient;
+    forwarded.terms.copyFrom(terms);
     forwarded.bytes = bytes;
     forwarded.order = ++this.#lastSequenceNumber;
     this.inFlight.add(forwarded, saltedHash(target.session, hash));
@@ -80,14 +97,16 @@ export class ForwardedRequests<Operation> {
   remove(forwarded: ForwardedRequest<Operation>): void {
     this.inFlight.remove(forwarded);
     forwarded.target = forwarded.replicas = forwarded.body = forwarded.operation = forwarded.arriving = undefined;
-    forwarded.isHeld = false;
+    forwarded.isHeld = forwarded.isPassed = forwarded.isOverwritten = false;
+    forwarded.overwritten = undefined;
+    forwarded.window = 0;
     forwarded.order = 0;
     this.#free.push(forwarded);
   }
 
   /** The unanswered requests to a member, in their order. */
   to(member: number): ForwardedRequest<Operation>[] {
-    const sent = this.slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
+    const sent = this.slots.filter((one) => one.target !== undefined && one.member === member && !one.isOverwritten);
     return sent.sort((a, b) => a.order - b.order);
   }
 

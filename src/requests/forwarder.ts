@@ -1,6 +1,8 @@
 import {
+  capabilitiesOf,
   carriesExpiry,
   copyBytes,
+  decodeErrorBody,
   ErrorCode,
   Feature,
   Flag,
@@ -12,11 +14,16 @@ import {
   OutgoingBuffer,
   RequestOption,
   replaceExpiryByTtl,
+  STAMP_WINDOW,
+  stampCounter,
+  stampNode,
+  type Terms,
   TraceAbout,
   viewOf,
 } from '@memdb/protocol';
 import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { LamportClock } from '../model/lamport-clock.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX, REPLY_PART_BYTES_MAX } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import { Queue } from '../model/queue.js';
@@ -25,12 +32,13 @@ import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import { type RequestDeadlines, timeoutOnWire } from './deadlines.js';
 import { errorCodeOf, relayReply, unansweredError, unsentError, wasPassedOn } from './forwarded-replies.js';
-import { type ForwardedRequest, ForwardedRequests } from './forwarded-requests.js';
+import { type ForwardedRequest, ForwardedRequests, type Ticket } from './forwarded-requests.js';
 import { SentScripts } from './link-scripts.js';
 import type { LongKeys } from './long-keys.js';
 import { ArrivingReply, type LongReplies } from './long-replies.js';
+import { isPlainWrite, RepeatedWrites } from './repeated-writes.js';
 import { hopsOf, type Replies, type ReplyError, type ReplyTarget, withOutcome } from './replies.js';
-import type { ReplyContext } from './request.js';
+import type { ReplyContext, Request } from './request.js';
 import { EARLIER_HOPS_MAX, EARLIER_HOPS_SHIFT, GIVES_KEY_UP } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import { SerialHints } from './serial-hints.js';
@@ -46,6 +54,8 @@ export interface ForwarderOptions {
   readonly longReplies: LongReplies;
   readonly deadlines: RequestDeadlines;
   readonly health: Health;
+  readonly lamport: LamportClock;
+  readonly format: () => number;
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
@@ -57,6 +67,7 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
   readonly mayBeApplied: boolean;
   /** Whether this node holds the key, and gives it up by sending the operation away. */
   readonly givesKeyUp: boolean;
+  readonly terms: Terms;
   readonly scripts?: ScriptSources | undefined;
 }
 
@@ -81,25 +92,20 @@ export interface PaxosForwardingCallbacks<Operation> {
   onLost(operation: Operation, next: number, wasSent: boolean): void;
 }
 
-/** A request in a queue. It counts while its slot still has that `order`. */
-interface Ticket<Operation> {
-  readonly forwarded: ForwardedRequest<Operation>;
-  readonly order: number;
-}
-
 /** A node has at most this many patient operations on their way to one key, so that the key remembers them all for a retry. */
 const WINDOW_OF_KEY = 384;
 const WINDOW_SLOTS = 4096;
 /** Reads that a busy replica has refused are sent again one for each answer, and this many at each periodic check. */
 const RESENT_PER_CHECK = 4;
 const NO_REPLICAS = new Uint16Array(0);
+const NO_TICKETS: readonly never[] = [];
 const NO_REST = new Span();
 
 /**
  * Sends requests to a replica of their key, and to another if that one fails.
  *
- * A plain write that was sent is never retried, because the first attempt may arrive late and hide a newer write of
- * another client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
+ * Reads and serial operations fail over freely. A plain write is repeated by whoever has set its bound: by the client, or by
+ * `RepeatedWrites` for a Redis client. One without a bound is never sent again.
  */
 export class Forwarder<Operation extends ForwardableSerialOperation = ForwardableSerialOperation> {
   /** Callbacks that encode and retry serial (Paxos) operations. Set once, before the first one is forwarded. */
@@ -117,9 +123,11 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   #pendingPaxosRequestBytes = 0;
   readonly #encodingBuffer: OutgoingBuffer = new OutgoingBuffer();
   readonly #sentScripts: SentScripts;
+  readonly #repeats: RepeatedWrites<Operation>;
 
   constructor(options: ForwarderOptions) {
     this.#sentScripts = new SentScripts(options.links);
+    this.#repeats = new RepeatedWrites(this.requests, options.lamport);
     this.#options = options;
   }
 
@@ -132,7 +140,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   }
 
   /** Forwards a request, on a key with this hash, to the first of `replicas` that can be reached. */
-  forward(replyTo: ReplyContext, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
+  forward(replyTo: Request, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
     const { target, opcode, correlation } = replyTo;
     const member = this.#options.health.bestOf(replicas);
     const forwarded = member === 0 ? undefined : this.requests.add(replyTo, target, hash, body.end);
@@ -141,7 +149,10 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       return;
     }
     forwarded.replicas = replicas;
-    if (isRead(opcode)) forwarded.body = body.bytes.slice(0, body.end);
+    const isOfRedis = replyTo.isPatient && target.identity === undefined;
+    if (isOfRedis && isPlainWrite(opcode) && capabilitiesOf(this.#options.format()).repeats)
+      forwarded.window = STAMP_WINDOW;
+    if (isRead(opcode) || forwarded.window !== 0) forwarded.body = body.bytes.slice(0, body.end);
     this.#sendToReplica(forwarded, member, body.bytes, body.view);
   }
 
@@ -236,10 +247,54 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     this.#resendRefused(1);
     if (code === undefined && wasPassedOn(forwarded.member, view, start, end)) this.serialHints.add(forwarded.hash);
-    const isRepeated = forwarded.operation?.mayBeApplied === true;
+    if (forwarded.window !== 0 && this.#onWriteReply(forwarded, bytes, view, start, end)) return;
+    const isRepeated = mayBeApplied(forwarded);
     this.#finishRequest(forwarded, code === undefined);
     if (target.closed) target.inflight--;
     else relayReply(this.#options.replies, target, forwarded.correlation, isRepeated, bytes, view, start, end);
+  }
+
+  /** Handles the reply to a write that this node may repeat. Returns whether the write goes on. Hot path. */
+  #onWriteReply(
+    write: ForwardedRequest<Operation>,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): boolean {
+    const body = start + FRAME_HEADER_BYTES;
+    if ((frameFlags(view, start) & Flag.error) === 0) {
+      for (const { forwarded, order } of write.overwritten ?? NO_TICKETS) {
+        const { target, opcode, correlation } = forwarded;
+        const isAbove = !forwarded.terms.isRepeat || stampCounter(view, body) > forwarded.terms.bound;
+        if (forwarded.order !== order || target === undefined || !isAbove) continue;
+        this.#freeSlot(forwarded);
+        this.#options.replies.stamp(target, opcode, 0, correlation, stampCounter(view, body), stampNode(view, body));
+      }
+      return false;
+    }
+    const { code, outcome } = decodeErrorBody(bytes, view, body, end);
+    const isPassed = code === 'clock-ahead' && this.#repeats.widenIfPassed(write);
+    return (isPassed || code === 'connection-lost') && this.#repeatWrite(write, write.member, outcome === 'unknown');
+  }
+
+  /** Sends a write again, or lets it end with the last one to its key. Returns false if neither is safe. */
+  #repeatWrite(write: ForwardedRequest<Operation>, member: number, isInDoubt: boolean): boolean {
+    if (write.isPassed || (isInDoubt && !this.#repeats.giveUp(write))) return false;
+    const last = this.#repeats.lastOf(write);
+    const body = write.body as Uint8Array;
+    if (last === write) this.#sendToReplica(write, member, body, viewOf(body));
+    // The first byte is the consistency.
+    else if ((last.body as Uint8Array)[0] < body[0]) return false;
+    else {
+      write.isOverwritten = true;
+      write.use = (write.use + 1) & 0xffff;
+      last.terms.since = Math.min(last.terms.since, write.terms.since);
+      last.overwritten ??= [];
+      last.overwritten.push({ forwarded: write, order: write.order }, ...(write.overwritten ?? NO_TICKETS));
+      write.overwritten = undefined;
+    }
+    return true;
   }
 
   #onPart(forwarded: ForwardedRequest<Operation>, target: ReplyTarget, body: Uint8Array): void {
@@ -257,10 +312,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     else longReplies.send(target, { opcode, correlation, head, rest }, REPLY_PART_BYTES_MAX);
   }
 
-  /**
-   * Called when the link to a member goes down. Reads and Paxos operations forwarded to it are retried at another
-   * replica; other writes fail with an unknown outcome.
-   */
+  /** Called when the link to a member goes down. What cannot be sent to another replica fails. */
   onLost(member: number): void {
     for (const forwarded of this.requests.to(member)) {
       if (this.#retryAtOtherReplica(forwarded, this.#nextFor(forwarded))) continue;
@@ -281,7 +333,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     const awaited = new Map<number, number>();
     for (const forwarded of this.requests.slots) {
       const { target, member, opcode, operation, bytes } = forwarded;
-      if (target === undefined) continue;
+      if (target === undefined || forwarded.isOverwritten) continue;
       if (!deadlines.isOverdueAt(forwarded, member) || longKeys.has(forwarded.hash))
         awaited.set(member, (awaited.get(member) ?? 0) + bytes);
       else this.#failRequest(forwarded, unansweredError(opcode, operation !== undefined, false));
@@ -301,17 +353,18 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     this.#checkedVersion = health.version;
   }
 
-  /**
-   * Retries a read or a serial (Paxos) operation at member `next`. Returns false for a plain write, or if `next` is 0.
-   */
+  /** Retries a request at member `next`, or has its sender do that. Returns false if that is not safe, or if `next` is 0. */
   #retryAtOtherReplica(forwarded: ForwardedRequest<Operation>, next: number): boolean {
-    const { body, operation, isHeld } = forwarded;
+    const { body, operation, isHeld, terms, opcode } = forwarded;
     if (next === 0) return false;
     if (operation !== undefined) {
       this.#freeSlot(forwarded);
       this.sender.onLost(operation, next, !isHeld);
-    } else if (body !== undefined) this.#sendToReplica(forwarded, next, body, viewOf(body));
-    return operation !== undefined || body !== undefined;
+    } else if (forwarded.window !== 0) return this.#repeatWrite(forwarded, next, true);
+    else if (body !== undefined) this.#sendToReplica(forwarded, next, body, viewOf(body));
+    else if (terms.isBounded) this.#failRequest(forwarded, unansweredError(opcode, false, true));
+    else return false;
+    return true;
   }
 
   #sendToReplica(
@@ -355,19 +408,24 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     if ((link.features & Feature.expiresAt) === 0 && carriesExpiry(forwarded.opcode, link.out.view, at)) {
       replaceExpiryByTtl(forwarded.opcode, link.out.view, at, this.#options.turn.beginMs);
     }
+    if (forwarded.window !== 0) this.#repeats.setBound(forwarded);
+    forwarded.terms.appendTo(link.out, at - FRAME_HEADER_BYTES);
   }
 
   #failRequest(forwarded: ForwardedRequest<Operation>, error: ReplyError): void {
     const { target, opcode, correlation, isHeld } = forwarded;
-    const outcome = forwarded.operation?.mayBeApplied ? 'unknown' : isHeld ? 'not-applied' : error.outcome;
+    const outcome = mayBeApplied(forwarded) ? 'unknown' : isHeld ? 'not-applied' : error.outcome;
     this.#finishRequest(forwarded, false);
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, withOutcome(error, outcome));
   }
 
   #finishRequest(forwarded: ForwardedRequest<Operation>, isAnswered: boolean): void {
-    const { operation } = forwarded;
+    const { operation, overwritten = NO_TICKETS } = forwarded;
+    if (forwarded.window !== 0) this.#repeats.onEnded(forwarded);
     this.#freeSlot(forwarded);
     if (operation !== undefined) this.sender.onEnded(operation, isAnswered);
+    for (const { forwarded: earlier, order } of overwritten)
+      if (earlier.order === order) this.#failRequest(earlier, unansweredError(earlier.opcode, false, true));
   }
 
   #freeSlot(forwarded: ForwardedRequest<Operation>): void {
@@ -377,4 +435,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
     this.requests.remove(forwarded);
   }
+}
+
+/** Whether an earlier attempt may have been applied, or for a serial operation this one. */
+function mayBeApplied({ operation, window, terms }: ForwardedRequest<ForwardableSerialOperation>): boolean {
+  return operation?.mayBeApplied === true || (window !== 0 && terms.isRepeat);
 }

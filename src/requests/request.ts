@@ -1,4 +1,4 @@
-import type { OutgoingBuffer } from '@memdb/protocol';
+import { type OutgoingBuffer, Terms } from '@memdb/protocol';
 import { KeyValue } from '../model/key-value.js';
 import type { LongReply, ReplyError, ReplyTarget } from './replies.js';
 import type { Trace } from './traces.js';
@@ -33,12 +33,14 @@ export class Request {
   ttlMs = 0;
   /** Absolute expiry time of the written value in Unix milliseconds, as an alternative to `ttlMs`; 0 for none. */
   expiresAtMs = 0;
+  readonly terms: Terms = new Terms();
   readonly keyValue: KeyValue = new KeyValue();
 
   /** Copies the request, including its key and value bytes, so that it can be queued. */
   copy(): Request {
     const copy = new Request();
     copy.keyValue.copyFrom(this.keyValue);
+    copy.terms.copyFrom(this.terms);
     copy.opcode = this.opcode;
     copy.target = this.target;
     copy.correlation = this.correlation;

@@ -48,6 +48,29 @@ export const CLOCK_LEASE_EXHAUSTED: ReplyError = refusal(
   'the node is extending its clock lease; try again in a moment',
 );
 
+export const PAST_STAMP_BOUND: ReplyError = refusal(
+  'clock-ahead',
+  'the logical time of the cluster has passed the bound of this write; try again',
+);
+
+export const SUPERSEDED_PAST_STAMP_BOUND: ReplyError = {
+  code: 'clock-ahead',
+  outcome: 'unknown',
+  message: 'a newer version superseded the write, above the highest stamp that it may get; read the key to find out',
+};
+
+export const TOO_MANY_JUMPS: ReplyError = refusal(
+  'clock-ahead',
+  'so many writes were repeated lately that this one must wait; memdb status says which node is unsteady',
+);
+
+export const REPEAT_MAY_BE_SECOND_EFFECT: ReplyError = {
+  code: 'operation-forgotten',
+  outcome: 'unknown',
+  message:
+    'this serial key has changed while the answer to the write was lost, so it may have been applied: read the key, or write with consistency "serial"',
+};
+
 export const REPLICAS_HANG: ReplyError = refusal(
   'unavailable',
   'no majority of the replicas has stored anything within limits.request_timeout; memdb status says what hangs',

@@ -24,7 +24,13 @@ import {
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../requests/serial-errors.js';
-import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../requests/write-errors.js';
+import {
+  DATABASE_FULL,
+  ERROR_BY_STORE_ADMISSION_RESULT,
+  MAX_ENTRIES_REACHED,
+  PAST_STAMP_BOUND,
+  REPEAT_MAY_BE_SECOND_EFFECT,
+} from '../requests/write-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */
@@ -40,6 +46,8 @@ const ERROR_BY_RESULT_KIND = {
   'too-many-times': tooManyTimesError(REGISTER_TIMES_MAX),
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
+  'past-bound': PAST_STAMP_BOUND,
+  'second-effect': REPEAT_MAY_BE_SECOND_EFFECT,
 } as const;
 
 /** The member numbers of the Paxos acceptors that hold the decided state from which a reply is built. */
@@ -62,7 +70,8 @@ export function writeOperationReply(
     const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
     const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];
     // The entries of a deleted counter are removed by now.
-    replies.error(target, opcode, correlation, opcode === Opcode.counterDelete ? withOutcome(error, 'unknown') : error);
+    const isUnknown = opcode === Opcode.counterDelete || (kind === 'past-bound' && operation.isRepeated);
+    replies.error(target, opcode, correlation, isUnknown ? withOutcome(error, 'unknown') : error);
   } else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
   else if (task === 'query' || task === 'execute') writeCommandsReply(replies, longReplies, target, operation);
   else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);

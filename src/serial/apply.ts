@@ -9,6 +9,7 @@ import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import { partsAfterAdd, partsAfterDeletion, usedOf } from './counter-add.js';
 import type { ProposalDraft } from './draft.js';
+import { encodeKeptResult, restoreKeptResult } from './kept-result.js';
 import type { SerialOperation } from './operation.js';
 import type { ResultKind } from './result.js';
 import type { StateMachine } from './state-machine.js';
@@ -128,7 +129,8 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
     else if (sequence !== 0 && remembered.hasLaterWriteOfConnection(operation)) {
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
-    } else return false;
+    } else if (remembered.hasFollowerOf(operation)) refuseBehindFollower(draft, operation);
+    else return false;
   } else if (remembered.isAppliedAt(index)) setResultForRetryOfAppliedWrite(draft, operation, index);
   else if (remembered.outcomeAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
   else if (operation.task === 'execute') {
@@ -141,6 +143,19 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
     if (partsAfterAdd(draft, operation, turn) !== undefined) result.number = usedOf(draft, turn.wallMs);
   } else setResultForRetryOfFailedWrite(draft, operation);
   return true;
+}
+
+/** Its first attempt may have failed its condition. If that still fails, the client gets this answer and no error. */
+function refuseBehindFollower(draft: ProposalDraft, operation: SerialOperation): void {
+  const { head, remembered } = draft;
+  const { result, task } = operation;
+  if (task === 'change') setResultForRetryOfFailedWrite(draft, operation);
+  if (task === 'change' && result.kind !== 'cancelled') {
+    remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
+    return;
+  }
+  remembered.add(operation, SerialVerdict.cancelled, 0, 0);
+  result.set('overtaken', 0, 0);
 }
 
 /**
@@ -173,8 +188,8 @@ function mayBeAppliedAndForgotten({ forgotten, forgottenRetries }: SerialHead, o
 }
 
 /**
- * Sets the result for a retry of a write that was already applied. Old values are not kept, so if the write asks for a
- * value other than the key's current one, the result is `result-lost`.
+ * Sets the result for a retry of a write that was already applied. Long old values are not kept, so if the write asks
+ * for one, the result is `result-lost`.
  */
 function setResultForRetryOfAppliedWrite(draft: ProposalDraft, operation: SerialOperation, index: number): void {
   const { remembered, head } = draft;
@@ -185,8 +200,12 @@ function setResultForRetryOfAppliedWrite(draft: ProposalDraft, operation: Serial
   else if (task === 'execute') setResultFromStoredReply(draft, operation, index, 'result-lost');
   else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
     draft.copyValueToResult(result);
-  else if (change.returns === Returns.after || change.returns === Returns.before)
-    setResultFromStoredReply(draft, operation, index, 'result-lost');
+  else if (change.returns !== Returns.after && change.returns !== Returns.before) return;
+  else if (!operation.isFromClient) setResultFromStoredReply(draft, operation, index, 'result-lost');
+  else {
+    const kept = draft.storedReplyAt(index);
+    if (kept === undefined || !restoreKeptResult(kept, draft, result)) result.kind = 'result-lost';
+  }
 }
 
 /**
@@ -205,6 +224,7 @@ function setResultForRetryOfFailedWrite(draft: ProposalDraft, operation: SerialO
 function change(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {
   const { result, change } = operation;
   const { returns } = change;
+  if (operation.terms.isBounded && refuseByTerms(draft, operation, stamper)) return;
   if (returns === Returns.before) draft.copyValueToResult(result);
   result.kind = applyChangeInPlace(draft.head, draft.value, change, operation.valueBytesMax);
   let index = -1;
@@ -213,10 +233,35 @@ function change(draft: ProposalDraft, operation: SerialOperation, stamper: Apply
   if (result.kind === 'applied') draft.onReplaced('change');
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
     draft.copyValueToResult(result);
-  const isKept = index !== -1 && change.effect === Effect.add && returns === Returns.after && operation.keepsResult;
-  if (!isKept || !capabilitiesOf(stamper.sets.format).changesKeepResults) return;
+  if (index !== -1 && (returns === Returns.after || returns === Returns.before))
+    keepResult(draft, operation, index, stamper);
+}
+
+/** Sets the result of a plain write that its terms forbid, and returns whether they do. Hot path. */
+function refuseByTerms(draft: ProposalDraft, operation: SerialOperation, { lamport }: ApplyContext): boolean {
+  const { result, terms } = operation;
+  const { stampCounter } = draft.head;
+  if (!lamport.isBelow(terms.bound, stampCounter)) result.kind = 'past-bound';
+  else if (stampCounter > terms.since && !holdsResultOf(draft, operation)) result.kind = 'second-effect';
+  return result.kind !== 'applied';
+}
+
+/** Whether a set or delete would leave the value as it is. */
+function holdsResultOf({ head, value }: ProposalDraft, { change }: SerialOperation): boolean {
+  if (head.content !== SerialContent.value) return change.effect === Effect.remove;
+  return change.effect === Effect.put && !head.isCollection && value.equals(change.value);
+}
+
+function keepResult(draft: ProposalDraft, operation: SerialOperation, index: number, { sets }: ApplyContext): void {
+  const { result, change, keepsResult } = operation;
+  const { repeats, changesKeepResults } = capabilitiesOf(sets.format);
   const { bytes, start, length } = result.value;
-  draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
+  const isAfter = change.returns === Returns.after;
+  if (operation.isFromClient && repeats) {
+    const kept = encodeKeptResult(result, isAfter || change.effect === Effect.keep);
+    if (kept !== '') draft.remembered.setReply(index, kept);
+  } else if (changesKeepResults && keepsResult && isAfter && change.effect === Effect.add)
+    draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
 }
 
 function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {

@@ -6,6 +6,7 @@ import {
   Opcode,
   REGISTER_NUMBER_BYTES,
   spareBuffers,
+  Terms,
   viewOf,
 } from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
@@ -96,6 +97,7 @@ export class SerialOperation {
    */
   answeredAbove = 0;
   answeredUpTo = 0;
+  readonly terms: Terms = new Terms();
   #isElsewhere = false;
   /** How far this node has come with the operation. `abandoned`: one of its proposals was given up, and may yet be decided. */
   #progress: 'queued' | 'proposed' | 'abandoned' = 'queued';
@@ -139,6 +141,7 @@ export class SerialOperation {
     this.sequence = 0;
     this.answeredAbove = 0;
     this.answeredUpTo = 0;
+    this.terms.clear();
     this.#isElsewhere = false;
     this.keepsResult = false;
     this.senderPromise = undefined;
@@ -284,6 +287,7 @@ export class SerialOperation {
     this.sessionHigh = other.sessionHigh;
     this.answeredAbove = other.answeredAbove;
     this.answeredUpTo = other.answeredUpTo;
+    this.terms.copyFrom(other.terms);
     this.#isElsewhere = other.isRepeated;
     this.senderPromise = other.senderPromise;
     this.since = 0;

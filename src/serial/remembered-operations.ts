@@ -148,6 +148,20 @@ export class DeduplicationList {
     return false;
   }
 
+  /** Whether the list has an applied operation that follows the given one of a client, by its terms. */
+  hasFollowerOf({ sequence, sessionLow, sessionHigh, terms }: SerialOperation): boolean {
+    const view = this.#view;
+    for (let index = 0; index < this.count && terms.followedUpTo > sequence; index++) {
+      const at = index * ENTRY_BYTES;
+      const isOfSession =
+        view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
+        view.getInt32(at + SESSION_HIGH_OFFSET, true) === sessionHigh;
+      const other = readCounter(view, at);
+      if (isOfSession && other > sequence && other <= terms.followedUpTo && this.isAppliedAt(index)) return true;
+    }
+    return false;
+  }
+
   /** Remembers an operation with its `SerialVerdict` and the stamp of its version, and returns its index. */
   add({ sequence, sessionLow, sessionHigh }: SerialOperation, verdict: number, counter: number, node: number): number {
     return this.#appendEntry(sequence, sessionLow, sessionHigh, verdict, counter, node);

@@ -138,6 +138,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     if (opcode === Opcode.set) template.change.value.point(bytes, view, keyValue.valueStart, keyValue.valueLength);
     template.key.point(bytes, view, keyValue.keyStart, keyValue.keyLength);
     template.hash = hash;
+    template.terms.copyFrom(request.terms);
     return this.#options.coordinator.pool.copyOf(template.setReplyContext(request));
   }
 

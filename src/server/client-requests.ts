@@ -50,6 +50,7 @@ import {
   RelayedTarget,
   Request,
 } from '../requests/request.js';
+import { TOO_MANY_JUMPS } from '../requests/write-errors.js';
 import { SerialOperation } from '../serial/operation.js';
 import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
@@ -129,6 +130,7 @@ export class ClientRequests {
   ): void {
     this.#scripts = scripts;
     const request = this.#initRequestFromHeader(target, view, start);
+    const bodyEnd = request.terms.read(view, start, end);
     let refusal = this.#reasonToRefuseAnyRequest(request);
     if (request.isForwarded && target.identity !== undefined) {
       const earlierHops = (frameFlags(view, start) >>> EARLIER_HOPS_SHIFT) & EARLIER_HOPS_MAX;
@@ -139,7 +141,7 @@ export class ClientRequests {
       }
       request.isPatient = frameDeadlineMs(view, start) === 0;
     }
-    refusal ??= this.#dispatchRequest(request, bytes, view, start, end);
+    refusal ??= this.#dispatchRequest(request, bytes, view, start, bodyEnd);
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
@@ -197,13 +199,14 @@ export class ClientRequests {
   }
 
   /** Returns an error if any request must be refused: too many in flight, shutdown, or a client clock far ahead. */
-  #reasonToRefuseAnyRequest({ target, token, opcode }: Request): ReplyError | undefined {
+  #reasonToRefuseAnyRequest({ target, token, opcode, terms }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     // A node forwards for all its clients, and has bounded that itself.
     if (target.inflight > inflightMax && target.identity === undefined) return tooManyInFlight(inflightMax);
     const closing = this.#options.closing();
     if (closing !== undefined && target.isPeerThatHeedsGoodbye !== true) return closing;
-    if (this.#options.lamport.observeClientCounter(token)) return undefined;
+    const { lamport } = this.#options;
+    if (lamport.observeClientCounter(token)) return lamport.jumpTo(terms.floor) ? undefined : TOO_MANY_JUMPS;
     // A node that has not heard of a promotion must not pass for dead.
     return opcode === Opcode.status ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD;
   }
@@ -332,6 +335,7 @@ export class ClientRequests {
   ): ReplyError | undefined {
     readOperation(this.#reusedSerialOperation, request, bytes, view, body, end);
     this.#reusedSerialOperation.scripts = this.#scripts;
+    this.#reusedSerialOperation.terms.copyFrom(request.terms);
     return this.#validateAndRunPaxosOperation(request, this.#reusedSerialOperation);
   }
 

@@ -5,6 +5,8 @@ import {
   frameOpcode,
   maxFrameBytes,
   Opcode,
+  TERMS_BYTES_MAX,
+  termsBytes,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
 import { beginsWithLongCommands } from '../model/long-commands.js';
@@ -22,7 +24,7 @@ export function elementBytesMax(segmentBytes: number): number {
 /** The longest frame that a node reads from a client. */
 export function longFrameBytesMax({ keyBytesMax, valueBytesMax }: RequestLimits, segmentBytes: number): number {
   return Math.max(
-    maxFrameBytes(keyBytesMax, valueBytesMax),
+    maxFrameBytes(keyBytesMax, valueBytesMax) + TERMS_BYTES_MAX,
     elementBytesMax(segmentBytes) + ELEMENT_OVERHEAD_BYTES / 2,
   );
 }
@@ -37,9 +39,10 @@ export function isFrameTooLarge(
 ): boolean {
   if (end - start <= FRAME_BYTES_FLOOR) return false;
   const { keyBytesMax, valueBytesMax } = limits();
-  if (end - start <= maxFrameBytes(keyBytesMax, valueBytesMax)) return false;
+  const bodyEnd = end - termsBytes(view, start);
+  if (bodyEnd - start <= maxFrameBytes(keyBytesMax, valueBytesMax)) return false;
   const opcode = frameOpcode(view, start);
   if (opcode !== Opcode.execute && opcode !== Opcode.query) return true;
-  const { value } = decodeSerialRequest(bytes, view, start + FRAME_HEADER_BYTES, end, false, true);
+  const { value } = decodeSerialRequest(bytes, view, start + FRAME_HEADER_BYTES, bodyEnd, false, true);
   return value === undefined || !beginsWithLongCommands(value);
 }

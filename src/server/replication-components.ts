@@ -204,6 +204,7 @@ export class ReplicationComponents {
     const deadlines = new RequestDeadlines({ ...options, health });
     const forwarder = new Forwarder<SerialOperation>({
       ...options,
+      format: () => this.sets.format,
       traces,
       longKeys,
       longReplies,

@@ -13,6 +13,7 @@ import {
   ProtocolError,
   Role,
   ServerHandshake,
+  TERMS_BYTES_MAX,
   tlsUnknownFrame,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
@@ -38,7 +39,7 @@ import {
 } from './limits.js';
 
 /** A frame up to this size that exceeds the limits is skipped and refused. A longer one closes the connection. */
-const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX);
+const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX) + TERMS_BYTES_MAX;
 
 /** Handshake refusals that are not authentication failures. */
 const NON_AUTH_HANDSHAKE_ERROR_CODES: ReadonlySet<ErrorCodeName> = new Set([

@@ -63,7 +63,7 @@ function stuck(onFrame = () => {}, refusalOf = (): string | undefined => undefin
     transport,
     telemetry: new NullTelemetry(),
     turn: new Turn(ports.timers, ports.clock),
-    lamport: new LamportClock({ start: 0, lease: () => {} }),
+    lamport: new LamportClock({ start: 0, lease: () => {}, nowMs: () => 0 }),
     epoch: () => 1,
     refusalOf,
     openLinks: new Set<PeerLink>(),

@@ -10,6 +10,7 @@ function leased(start: number): { clock: LamportClock; marks: number[]; grant: (
   const marks: number[] = [];
   let granted: (() => void) | undefined;
   const clock = new LamportClock({
+    nowMs: () => 0,
     start,
     lease: (mark, done) => {
       marks.push(mark);

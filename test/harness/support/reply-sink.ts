@@ -26,7 +26,7 @@ export class ReplySink implements ReplyTarget {
 
 /** A `Replies` for tests, which end the event-loop turn themselves by calling `flush`. */
 export function testReplies(): Replies {
-  const lamport = new LamportClock({ start: 0, lease: (_mark, done) => done() });
+  const lamport = new LamportClock({ start: 0, lease: (_mark, done) => done(), nowMs: () => 0 });
   const turn = new Turn(
     { start: () => ({}), stop: () => {}, endOfTurn: () => {} },
     { monotonicMs: () => 1, wallMs: () => 1 },

@@ -35,7 +35,7 @@ export function writeOf(value: Uint8Array | undefined, id?: OperationId, expecte
 
 /** A proposer without a node around it. Its keys remember the minimum number of operations. */
 export class LoneProposer {
-  readonly #lamport: LamportClock = new LamportClock({ start: 0, lease: (_, done) => done() });
+  readonly #lamport: LamportClock = new LamportClock({ start: 0, lease: (_, done) => done(), nowMs: () => 0 });
   readonly #proposer: Proposer;
 
   constructor(format: number = FORMAT_WITH_STREAMED_PROPOSALS) {
