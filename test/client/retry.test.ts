@@ -174,7 +174,7 @@ test('a read does not leave such a node ahead of an earlier write to its key', a
   const fake = new FakeWorld();
   const db = await fake.connect();
   freezeAfterOneAnswer(fake, await coordinatorOf(fake, db, 'a'));
-  await fake.settle(Promise.allSettled([db.get('a'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
+  await fake.settle(Promise.allSettled([db.set('a', '0'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
   t.is(db.stats.retries, 0);
 });
 

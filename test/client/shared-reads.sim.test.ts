@@ -157,7 +157,7 @@ test('no read is shared to a connection that is full', (t) =>
       const slowReads = (await Promise.all(reads)).filter((ms) => ms > 100);
       t.is(slowReads.length, others.length);
     },
-    { maxInFlight: 1 },
+    { maxInFlight: 1, silentAfterMs: 60_000 },
   ));
 
 test('a burst of reads of one key that fills its connection is sent once', (t) =>

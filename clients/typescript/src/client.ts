@@ -162,6 +162,7 @@ export class Client {
       ports,
       settings,
       scratch,
+      session: this.session,
       statistics: this.#statistics,
       onStaleTopology,
       checkForPause: () => {
@@ -323,8 +324,8 @@ export class Client {
 
   /**
    * Changes `key` atomically if a condition holds, and returns its previous value. Linearizable, and applied at most
-   * once despite retries. From then on the key is a serial key. If the reply is lost, the call may fail with
-   * `operation-forgotten`, because the key keeps no earlier values; `resolve` then reports `applied`.
+   * once despite retries. From then on the key is a serial key. If the reply is lost after a long value was
+   * replaced, the call fails with `operation-forgotten`; `resolve` then reports `applied`.
    *
    * @example await db.change('lock', { if: 'absent', then: { set: 'me' }, expiry: { ttlMs: 30_000 } });
    * @example const { sum } = await db.change('visits', { then: { add: 1 } });

@@ -51,6 +51,16 @@ export interface ClientOptions {
   readonly maxQueued?: number;
   /** Unsent bytes that a connection may buffer before further operations wait. Default 1 MiB. */
   readonly maxRetainedBytes?: number;
+  /**
+   * Whether a plain write is sent again when its node is lost. Default true. Such a write can take effect twice while its call is
+   * under way. With false it fails with the outcome `unknown` instead.
+   */
+  readonly repeatWrites?: boolean;
+  /**
+   * Milliseconds after which the client leaves a node that owes an answer and says nothing, 6 to 60,000. Default 60. Raise it for
+   * machines that pause.
+   */
+  readonly silentAfterMs?: number;
   /** Another client's `session.token`. This client's writes are then ordered after all that the other had seen. */
   readonly token?: number | string;
   /** True to use TLS, or TLS settings such as the certificates to trust. Default: as in the URL, else plain TCP. */
@@ -206,5 +216,7 @@ export interface Settings {
   readonly maxInFlight: number;
   readonly maxQueued: number;
   readonly maxRetainedBytes: number;
+  readonly repeatWrites: boolean;
+  readonly silentAfterMs: number;
   readonly token: number;
 }

@@ -5,14 +5,6 @@ const CLIENT = 'clients/typescript/dist';
 /** Planted in the client library. */
 export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
-    name: 'client-resends-write',
-    why: 'A plain write whose connection was lost is sent again.',
-    workload: 'client',
-    file: `${CLIENT}/dispatch/dispatcher.js`,
-    find: 'if (operation.hasEffect || operation.form === Form.own) this.operations.fail(operation, lost);',
-    replace: 'if (operation.form === Form.own) this.operations.fail(operation, lost);',
-  },
-  {
     name: 'client-lost-as-not-applied',
     why: 'A write that lost its connection or timed out is reported as not applied.',
     workload: 'client',
@@ -21,36 +13,12 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     replace: "return 'not-applied';",
   },
   {
-    name: 'client-repeats-unknown',
-    why: 'A write that was answered with an unknown outcome is tried again.',
+    name: 'client-resends-unbounded-write',
+    why: 'A plain write without a bound is sent again, although it may have been applied.',
     workload: 'client',
-    file: `${CLIENT}/request/retry.js`,
-    find: "(error.outcome === 'not-applied' || !operation.hasEffect)",
+    file: `${CLIENT}/request/operation.js`,
+    find: '(!this.hasEffect || this.window !== 0)',
     replace: 'true',
-  },
-  {
-    name: 'client-order-forgotten',
-    why: 'A refused write is sent again after a later one to its key was sent.',
-    workload: 'client',
-    file: `${CLIENT}/dispatch/write-order.js`,
-    find: 'if (this.#log[(this.#next - back) & (RECENT_WRITES_MAX - 1)] === hash >>> 0)',
-    replace: 'if (false)',
-  },
-  {
-    name: 'shared-read-is-not-recalled',
-    why: 'A read stays at another replica, where a later write of its key overtakes it.',
-    workload: 'shared-reads',
-    file: `${CLIENT}/dispatch/operations.js`,
-    find: 'let read = this.sharedReads.earliestOf(hash)',
-    replace: 'let read',
-  },
-  {
-    name: 'shared-read-overtakes',
-    why: 'A read goes to another replica while a serial write of its key is under way.',
-    workload: 'shared-reads',
-    file: `${CLIENT}/dispatch/shared-reads.js`,
-    find: 'this.#usual[bucket] !== 0',
-    replace: 'false',
   },
   {
     name: 'client-token-stands-still',

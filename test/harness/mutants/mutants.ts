@@ -25,6 +25,7 @@ import { PURGE_MUTANTS } from './mutants-purges.js';
 import { RANGE_MUTANTS } from './mutants-ranges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { REDIS_MUTANTS } from './mutants-redis.js';
+import { REPEAT_MUTANTS } from './mutants-repeats.js';
 import { RIGHTS_MUTANTS } from './mutants-rights.js';
 import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
@@ -65,6 +66,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...UPKEEP_MUTANTS,
   ...CUSTODY_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...REPEAT_MUTANTS,
   ...GOSSIP_MUTANTS,
   ...COUNTER_MUTANTS,
   ...MOVE_MUTANTS,

@@ -176,6 +176,8 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   connectionsPerNode: true,
   maxInFlight: true,
   maxQueued: true,
+  repeatWrites: true,
+  silentAfterMs: true,
   maxRetainedBytes: true,
   token: true,
   tls: true,

@@ -16,7 +16,7 @@ import type {
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
-import { Form, LANE, type LaneOption, type Operation } from '../request/operation.js';
+import { Form, INNER_KEYS, LANE, type LaneOption, type Operation } from '../request/operation.js';
 import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
 import { isTraced, runCall, withCall } from '../request/tracing.js';
 import {
@@ -292,7 +292,8 @@ export class Calls {
       const timeoutMs = this.timeoutOf(options);
       if (options?.consistency !== undefined) encodeConsistency(options.consistency);
       this.ignored.warnOfAll(options);
-      const call = { ask, read, timeoutMs, signal: options?.signal, lane: options?.[LANE], resolve, reject };
+      const [signal, lane, innerKeys] = [options?.signal, options?.[LANE], options?.[INNER_KEYS]];
+      const call = { ask, read, timeoutMs, signal, lane, innerKeys, resolve, reject };
       this.#longCalls++;
       new SerialCall(this.#serialContext, call).start();
     });
@@ -334,7 +335,7 @@ export class Calls {
       }
       operation.form = Form.batch;
       operation.isWrite = kind === 'set';
-      operation.part = new BatchPart(batch, valid, false);
+      operation.part = new BatchPart(batch, valid);
       this.#dispatcher.start(operation);
     });
   }
@@ -372,6 +373,7 @@ export class Calls {
     operation.timeoutMs = timeoutMs;
     operation.signal = options?.signal;
     operation.lane = options?.[LANE];
+    operation.innerKeys = options?.[INNER_KEYS];
     return operation;
   }
 

@@ -1,11 +1,14 @@
 import type { MemDbError, OperationId } from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
+import type { Link } from '../connection/link.js';
+import { isFirst, isFollowed } from '../dispatch/call-order.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError } from '../request/failures.js';
-import { Form, type Lane, type Operation, State } from '../request/operation.js';
-import type { ReadBody, RequestBody } from '../request/prepared-request.js';
+import { Form, type InnerKeys, type Lane, type Operation, State } from '../request/operation.js';
+import { Kind, type Place } from '../request/place.js';
+import type { ReadBody, RequestBody, SerialCaller } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import type { AnsweredIds, TrackedId } from './answered-ids.js';
 import { errorWithOperationId, type OperationIds, type SerialOperation } from './serial-operation.js';
@@ -31,6 +34,7 @@ export interface SerialCallOptions<Result> {
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
   readonly lane: Lane | undefined;
+  readonly innerKeys: InnerKeys | undefined;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: MemDbError) => void;
 }
@@ -40,17 +44,19 @@ interface Attempt {
   operation: Operation | undefined;
   /** How often this attempt had been refused and resent when the call last considered a hedge; -1 if it was yet to be resent. */
   refusals: number;
+  isLeft: boolean;
 }
 
 /**
  * Sends attempts of one serial operation until one is answered. Nodes recognize them by their id, so the operation
- * takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost attempt is replaced. A slow
- * one is hedged: it stays open while another goes to the next replica.
+ * takes effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost attempt is replaced. One that is slow,
+ * or whose node is silent, is hedged: it stays open while another goes to the next replica.
  *
  * Invariant: **once a retry was sent, the first attempt's result counts only if it was applied**. Nodes do not remember
  * that a first attempt failed, so the retry could take effect after the failure was reported to the caller.
  */
-export class SerialCall<Result> {
+export class SerialCall<Result> implements SerialCaller {
+  place: Place | undefined = undefined;
   readonly #context: SerialContext;
   readonly #options: SerialCallOptions<Result>;
   readonly #endMs: number;
@@ -96,6 +102,24 @@ export class SerialCall<Result> {
     if (this.#isHedgeOwed) this.#scheduleHedge(this.#options.timeoutMs);
   }
 
+  /** Sends another attempt in its turn, if all open ones wait at nodes that are avoided. */
+  onNodeLeft(): void {
+    const open = this.#openAttempts.filter(({ isLeft }) => !isLeft);
+    const isStuck = ({ operation }: Attempt): boolean =>
+      operation?.state === State.sent && operation.link?.main.isAvoided === true;
+    if (this.#failure !== undefined || open.length === 0 || !open.every(isStuck)) return;
+    for (const attempt of open) {
+      attempt.isLeft = true;
+      Object.assign(attempt.operation as Operation, { role: 'left', place: undefined });
+    }
+    this.#markRepeated();
+    this.#sendAttempt();
+  }
+
+  get sequence(): number {
+    return this.#id.sequence;
+  }
+
   get #remainingMs(): number {
     return this.#endMs - this.#context.ports.clock.monotonicMs();
   }
@@ -117,10 +141,12 @@ export class SerialCall<Result> {
       this.#options.reject(error as MemDbError);
       return;
     }
-    const isFirst = !this.#isRepeated;
+    const isOriginal = !this.#isRepeated;
+    const isHedge = this.#openAttempts.some(({ operation }) => operation?.role === 'main');
+    if (!isHedge && this.place !== undefined) dispatcher.operations.order.comeBack(this.place);
     const target = { kind: 'owners', name: ask, skip: this.#attempts++ } as const;
     const operation = dispatcher.operations.pool.take();
-    const attempt: Attempt = { operation, refusals: 0 };
+    const attempt: Attempt = { operation, refusals: 0, isLeft: false };
     operation.opcode = ask.opcode;
     operation.form = Form.prepared;
     operation.isWrite = false;
@@ -132,20 +158,29 @@ export class SerialCall<Result> {
       body,
       target,
       read,
-      waiter: this,
+      caller: this,
     };
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
     operation.lane = this.#options.lane;
+    operation.role = isHedge ? 'hedge' : 'main';
+    operation.innerKeys = this.#options.innerKeys;
     // V8 puts a function that is assigned straight to a property into its old generation, where it would keep the whole call.
     const resolve = (result: Result): void => {
       attempt.operation = undefined;
       if (this.#attempts === 1) this.#onResult(result, false);
-      else this.#afterAttempt(attempt, () => this.#onResult(result, isFirst && this.#isRepeated));
+      else
+        this.#afterAttempt(attempt, () => {
+          const slow = isHedge ? this.#linkOfFollowers() : undefined;
+          this.#onResult(result, isOriginal && this.#isRepeated);
+          if (slow === undefined) return;
+          slow.isUnavailable = true;
+          dispatcher.leave(slow);
+        });
     };
     const reject = (error: MemDbError): void => {
       attempt.operation = undefined;
-      this.#afterAttempt(attempt, () => this.#onError(error, isFirst && this.#isRepeated));
+      this.#afterAttempt(attempt, () => this.#onError(error, attempt.isLeft || (isOriginal && this.#isRepeated)));
     };
     operation.resolve = resolve;
     operation.reject = reject;
@@ -158,6 +193,18 @@ export class SerialCall<Result> {
     }
     this.#context.statistics.operations++;
     dispatcher.startWithDeadline(operation, this.#endMs);
+  }
+
+  /** The connection on which later calls have followed this one. They cannot hedge, since that could pass it. */
+  #linkOfFollowers(): Link | undefined {
+    const { place } = this;
+    return place?.kind === Kind.serial && isFollowed(place) ? (place.link as Link | undefined) : undefined;
+  }
+
+  #markRepeated(): void {
+    this.#isRepeated = true;
+    this.#context.statistics.repeats++;
+    if (this.place !== undefined) this.#context.dispatcher.operations.order.doubt(this.place);
   }
 
   /** The dispatcher is in the middle of an update when it ends an operation, so whatever may send or abort another waits for a microtask. */
@@ -188,11 +235,11 @@ export class SerialCall<Result> {
       if (operation?.state !== State.sent || operation.attempts !== refusals) isDue = false;
       attempt.refusals = operation?.state === State.backingOff ? -1 : (operation?.attempts ?? 0);
     }
-    if (!isDue) {
+    if (!isDue || (this.place?.kind === Kind.serial && !isFirst(this.place))) {
       this.#scheduleHedge();
       return;
     }
-    this.#isRepeated = true;
+    this.#markRepeated();
     this.#sendAttempt();
   }
 
@@ -201,7 +248,7 @@ export class SerialCall<Result> {
       this.#failIfNoAttemptInFlight();
       return;
     }
-    this.#finishAndAbortAttempts(!this.#isRepeated);
+    this.#finishAndAbortAttempts('applied');
     this.#options.resolve(result);
   }
 
@@ -226,6 +273,10 @@ export class SerialCall<Result> {
       return;
     }
     const { dispatcher, ids } = this.#context;
+    if (this.place !== undefined && this.place.passed !== 'no') {
+      this.#fail(error);
+      return;
+    }
     this.#answered.end(this.#tracked, false);
     this.#era = dispatcher.era;
     this.#id = ids.next(this.#era);
@@ -236,7 +287,7 @@ export class SerialCall<Result> {
 
   #retryOrFail(error: MemDbError): void {
     this.#stopTimer();
-    if (error.outcome === 'unknown' && error.retryable) this.#isRepeated = true;
+    if (error.outcome === 'unknown' && error.retryable) this.#markRepeated();
     // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
     const { random } = this.#context.ports;
     const pauseMs = this.#attempts === 1 ? 0 : backoffMs(this.#attempts - 2, RETRY_FIRST_MS, RETRY_MAX_MS, random);
@@ -256,8 +307,11 @@ export class SerialCall<Result> {
   }
 
   #fail(error: MemDbError): void {
-    this.#finishAndAbortAttempts();
-    this.#options.reject(errorWithOperationId(error, this.#isRepeated, this.#id, this.#options.ask));
+    // A node has remembered that the call is refused, so no attempt can succeed.
+    const isSettled = error.code === 'aborted' && this.#options.signal?.aborted !== true;
+    const named = errorWithOperationId(error, this.#isRepeated && !isSettled, this.#id, this.#options.ask);
+    this.#finishAndAbortAttempts(named.outcome === 'unknown' ? 'maybe' : 'none');
+    this.#options.reject(named);
   }
 
   #stopTimer(): void {
@@ -267,10 +321,10 @@ export class SerialCall<Result> {
     this.#endPause = undefined;
   }
 
-  /** `isAnswered`: the only attempt has succeeded. */
-  #finishAndAbortAttempts(isAnswered = false): void {
+  #finishAndAbortAttempts(effect: 'none' | 'maybe' | 'applied' = 'none'): void {
     this.#isEnded = true;
-    this.#answered.end(this.#tracked, isAnswered);
+    this.#answered.end(this.#tracked, effect === 'applied' && !this.#isRepeated);
+    if (this.place !== undefined) this.#context.dispatcher.operations.order.end(this.place, effect);
     this.#stopTimer();
     for (const { operation } of this.#openAttempts)
       if (operation !== undefined) this.#context.dispatcher.abort(operation);

@@ -10,6 +10,7 @@ import { checkOptionNames } from './arguments.js';
 const URL_SYNTAX = 'memdb://KEYID:SECRET@host:port';
 const DEFAULT_TIMEOUT_MS = 2000;
 const DEFAULT_CONNECT_TIMEOUT_MS = 5000;
+const DEFAULT_SILENT_AFTER_MS = 60;
 const CONNECTIONS_PER_NODE_MAX = 16;
 const DEFAULT_MAX_IN_FLIGHT = 4096;
 /** Default limit on queued operations: 64 MiB at about 250 bytes each, not counting keys and values. */
@@ -30,7 +31,8 @@ export function settingsOf(options: ClientOptions): Settings {
   if (role !== 'client' && role !== 'admin') throw badArgument(`role must be 'client' or 'admin', not ${role}.`);
   const consistency = options.consistency ?? 'quorum';
   encodeConsistency(consistency);
-  const { zone, keyPrefix = '' } = options;
+  const { zone, keyPrefix = '', repeatWrites = true } = options;
+  if (typeof repeatWrites !== 'boolean') throw badArgument('repeatWrites is true or false.');
   if (typeof keyPrefix !== 'string') throw badArgument("keyPrefix is text, such as 'shop:'.");
   if (zone !== undefined && (typeof zone !== 'string' || zone === '')) {
     throw badArgument(`zone must be the name of a zone, as in node.zone, not ${JSON.stringify(zone)}.`);
@@ -63,6 +65,8 @@ export function settingsOf(options: ClientOptions): Settings {
       RETAINED_BYTES_MIN,
       INTEGER_OPTION_MAX,
     ),
+    repeatWrites,
+    silentAfterMs: integerOptionInRange('silentAfterMs', options.silentAfterMs, DEFAULT_SILENT_AFTER_MS, 6, 60_000),
     token,
   };
 }

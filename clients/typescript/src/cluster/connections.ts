@@ -320,6 +320,8 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     const fresh = [...this.#nodes.values()].filter((node) => !this.#dialers.has(node));
     for (const node of fresh) this.#dialers.set(node, this.#newDialers(node));
     this.#reuseSeedLinks();
+    // Those that have waited for a topology take their places before any new call.
+    if (known === undefined) this.#dispatcher.dispatchParkedOperations();
     for (const node of [...fresh, ...moved]) for (const dialer of this.#dialersOf(node)) dialer.dial();
     // Another node may have taken the address of one that is gone.
     if (isNew)

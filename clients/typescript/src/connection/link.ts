@@ -85,6 +85,8 @@ export interface OperationHandler {
   readonly turn: Turn;
   /** Sends queued operations, now that `link` has capacity again. */
   pump(link: Link): void;
+  /** Called once in a turn in which `link` has sent requests. */
+  watch(link: Link): void;
   /**
    * Handles `bytes[frame, end)`, the reply to `operation`. Throws ProtocolError for a malformed body before using any
    * of it, and the link closes.
@@ -146,7 +148,7 @@ export class Link implements ConnectionHandler, OperationLink {
   chunks = 0;
   /** True if the node has sent nothing for a while although a reply is due. Any received data clears it. */
   isSilent = false;
-  /** Whether the node has found no quorum since the last heartbeat. Other replicas are tried first. */
+  /** Whether the node has lately said that it cannot serve. Other replicas are tried first. */
   isUnavailable = false;
   /** Whether requests wait for the answer to a ping, since the connection may have ended while the program stood. */
   isInDoubt = false;
@@ -154,6 +156,8 @@ export class Link implements ConnectionHandler, OperationLink {
   keyNumber = -1;
   /** Monotonic time at which the handshake ended. */
   readyAtMs = 0;
+  /** The shortest round trip that was seen, of the handshake or a probe. */
+  roundTripMs: number = Number.POSITIVE_INFINITY;
   readonly #context: LinkContext;
   readonly #session: Session;
   readonly #scratch: KeyScratch;
@@ -166,6 +170,7 @@ export class Link implements ConnectionHandler, OperationLink {
   readonly #closeTimer: Alarm;
   #state: LinkState = 'dialling';
   #handshake: ClientHandshake | undefined = undefined;
+  #handshakeSentAtMs = 0;
   #isCongested = false;
   /** Back-off timer after an `overloaded` answer. No requests are sent while it runs. */
   readonly #backoffTimer: Alarm;
@@ -200,6 +205,15 @@ export class Link implements ConnectionHandler, OperationLink {
     return this.#state === 'ready';
   }
 
+  get isAvoided(): boolean {
+    return this.isSilent || this.isUnavailable;
+  }
+
+  /** The main connection to this node, and those of its lanes. */
+  get family(): Link[] {
+    return [...this.#context.links].filter(({ main }) => main === this.main);
+  }
+
   /** Names the node in error messages: its number, or its address while the number is unknown. */
   get node(): number | string {
     return this.peer === undefined || this.peer.nodeNumber === 0 ? formatSeed(this.address) : this.peer.nodeNumber;
@@ -223,7 +237,7 @@ export class Link implements ConnectionHandler, OperationLink {
 
   /** Whether a request awaits its reply that could not be sent again. */
   get hasOpenWrite(): boolean {
-    return this.pending.some(({ hasEffect }) => hasEffect);
+    return this.pending.some(({ hasEffect, window }) => hasEffect && window === 0);
   }
 
   /** Whether a request would be sent at once, with little before it. */
@@ -233,7 +247,12 @@ export class Link implements ConnectionHandler, OperationLink {
 
   /** Whether a ping can be sent. Unlike other requests, it is also sent to an overloaded node. */
   get canPing(): boolean {
-    return this.#state === 'ready' && !this.#isCongested && this.pending.inFlight < this.#maxInFlight;
+    return this.canProbe && this.pending.inFlight < this.#maxInFlight;
+  }
+
+  /** The one probe of a connection goes beyond `maxInFlight`, or a slow node could not show that it lives. */
+  get canProbe(): boolean {
+    return this.#state === 'ready' && !this.#isCongested;
   }
 
   /**
@@ -254,6 +273,7 @@ export class Link implements ConnectionHandler, OperationLink {
     const correlation = this.pending.registerRequest(operation);
     operation.correlation = correlation;
     operation.chunksAtSend = this.chunks;
+    operation.sentAtMs = nowMs;
     const header = this.#header;
     header.opcode = operation.opcode;
     header.correlation = correlation;
@@ -266,6 +286,7 @@ export class Link implements ConnectionHandler, OperationLink {
     if (operation.prepared !== undefined) {
       writeFrame(out, header, operation.prepared.body);
       this.#downgradeExpiry(operation, start);
+      if (operation.prepared.caller !== undefined) operation.terms.appendTo(out, start);
       this.#onRequestBuffered(operation, out.end - start);
       return;
     }
@@ -289,7 +310,18 @@ export class Link implements ConnectionHandler, OperationLink {
         writeKeyRequest(out, header, operation.level, this.#scratch, this.#requestOptionBitsOf(operation));
     }
     if (operation.expiresAtMs !== 0) this.#downgradeExpiry(operation, start);
+    if (operation.window !== 0) this.#appendTerms(operation, start);
     this.#onRequestBuffered(operation, out.end - start);
+  }
+
+  #appendTerms(write: Operation, start: number): void {
+    const { terms, place } = write;
+    write.sentAtCounter = this.#session.counter;
+    terms.floor = place?.floor ?? 0;
+    terms.since = place?.since ?? Number.POSITIVE_INFINITY;
+    terms.followedUpTo = 0;
+    terms.bound = Math.max(write.sentAtCounter, terms.floor) + write.window;
+    terms.appendTo(this.#out, start);
   }
 
   /** Rewrites the absolute expiry in the frame at `start` as a time to live, for nodes too old to support it. */
@@ -312,6 +344,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#isFlushPlanned = false;
     this.#bufferedReads = 0;
     if (this.#state === 'closed') return;
+    if (this.peer !== undefined) this.#context.dispatcher.watch(this);
     flushTo(this.#out, this.#connection);
     if (this.#connection.retainedBytes() > this.#context.settings.maxRetainedBytes) this.#isCongested = true;
   }
@@ -328,6 +361,17 @@ export class Link implements ConnectionHandler, OperationLink {
   /** Stops waiting for the reply to this operation. */
   abandon(operation: Operation): void {
     this.pending.abandon(operation.correlation);
+    this.#onAbandoned();
+  }
+
+  /** Stops waiting for these replies, and calls `takeBack` before the connection may end over that. */
+  abandonAll(operations: readonly Operation[], takeBack: () => void): void {
+    for (const { correlation } of operations) this.pending.abandon(correlation);
+    takeBack();
+    this.#onAbandoned();
+  }
+
+  #onAbandoned(): void {
     if (this.pending.abandoned >= ABANDONED_MAX) {
       this.destroy(connectionLostError(this.address, new Error(`${ABANDONED_MAX} requests were never answered`)));
     }
@@ -369,6 +413,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.keyNumber = credentials.keyNumber;
     this.#handshake = new ClientHandshake({ ...credentials, random });
     this.#handshake.start(this.#out);
+    this.#handshakeSentAtMs = ports.clock.monotonicMs();
     this.#scheduleFlush();
   }
 
@@ -435,7 +480,10 @@ export class Link implements ConnectionHandler, OperationLink {
   };
 
   #onHandshakeFrame(handshake: ClientHandshake, bytes: Uint8Array, view: DataView, frame: number, end: number): void {
+    const { clock } = this.#context.ports;
+    this.roundTripMs = Math.min(this.roundTripMs, clock.monotonicMs() - this.#handshakeSentAtMs);
     const step = handshake.onFrame(bytes, view, frame, end, this.#out);
+    this.#handshakeSentAtMs = clock.monotonicMs();
     switch (step.kind) {
       case 'continue':
         this.#scheduleFlush();
@@ -451,7 +499,7 @@ export class Link implements ConnectionHandler, OperationLink {
         this.peer = step.result;
         this.#handshake = undefined;
         this.#state = 'ready';
-        this.readyAtMs = this.#context.ports.clock.monotonicMs();
+        this.readyAtMs = this.#handshakeSentAtMs;
         this.#reader.setMaxFrameBytes(maxReplyFrameBytes(VALUE_BYTES_HARD_MAX));
         this.#dialTimer.stop();
         this.#context.handshakeTimeouts.reset(this.address);
@@ -477,6 +525,7 @@ export class Link implements ConnectionHandler, OperationLink {
   #onRequestBuffered(operation: Operation, bytes: number): void {
     const cost = operation.prepared?.isLongPoll === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
     this.pending.recordWindowCost(operation.correlation, cost);
+    operation.sentBytes = bytes;
     const isFirstBatch =
       !operation.hasEffect && ++this.#bufferedReads === FLUSH_READS && this.pending.inFlight === FLUSH_READS;
     if (isFirstBatch || this.#out.end > FLUSH_BYTES) this.flush();
@@ -516,7 +565,7 @@ export class Link implements ConnectionHandler, OperationLink {
 
   #onDraining(): void {
     this.owner.onDraining(this);
-    for (const link of this.#context.links) if (link !== this && link.main === this) link.drain();
+    if (this.main === this) for (const link of this.family) if (link !== this) link.drain();
   }
 
   #endWhenIdle(): void {

@@ -85,6 +85,11 @@ export class PendingReplies {
     this.abandoned++;
   }
 
+  /** By slot. */
+  get operations(): readonly (Operation | undefined)[] {
+    return this.#operations;
+  }
+
   some(matches: (operation: Operation) => boolean): boolean {
     return this.#operations.some((operation) => operation !== undefined && matches(operation));
   }

@@ -6,6 +6,7 @@ import {
   databaseOfBytes,
   MemDbError,
 } from '@memdb/protocol';
+import { checkedOptions } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import { executeOperation, queryRequest, readStepReply, type StepReply } from '../calls/commands.js';
 import { expiryOf } from '../calls/settings.js';
@@ -14,6 +15,7 @@ import type { CasOptions, OperationOptions, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError } from '../request/failures.js';
 import { inTime } from '../request/in-time.js';
+import { INNER_KEYS, type InnerKeys, type LaneOption } from '../request/operation.js';
 import { bytesOf } from '../request/text.js';
 import type { KeyTurn, KeyTurns } from './key-turns.js';
 import type { OwnRange } from './own-range.js';
@@ -29,8 +31,7 @@ export interface AtomicContext {
 }
 
 /** The keys of a call, by which it keeps its place. */
-export interface Claim {
-  readonly keys: () => readonly Value[];
+export interface Claim extends InnerKeys {
   readonly isWrite: boolean;
   /** Whether it may take further requests after the first. */
   readonly isLong?: boolean;
@@ -45,18 +46,21 @@ export function claimOf(commands: readonly Words[], isWrite: boolean): Claim {
 export class Sender {
   /** The stored key of the database. */
   readonly root: Uint8Array;
-  readonly options: OperationOptions | undefined;
+  readonly options: OperationOptions & LaneOption;
   readonly #calls: Calls;
+  readonly #isLong: boolean;
 
-  constructor(calls: Calls, root: Uint8Array, options: OperationOptions | undefined) {
+  constructor(calls: Calls, root: Uint8Array, options: OperationOptions | undefined, claim: Claim) {
+    this.#isLong = claim.isLong === true;
     this.#calls = calls;
     this.root = root;
-    this.options = options;
+    this.options = { ...checkedOptions(options ?? {}), [INNER_KEYS]: claim };
   }
 
   /** The commands run in one step. `isConditional`: see `SerialOperation`. */
   send(commands: readonly Words[], isWrite: boolean, isConditional = false): Promise<StepReply> {
-    const { root, options } = this;
+    const { root } = this;
+    const options = this.#isLong ? { ...this.options, [INNER_KEYS]: claimOf(commands, isWrite) } : this.options;
     return isWrite
       ? this.#calls.serial({ ...executeOperation(root, encoded(commands)), isConditional }, options, readStepReply)
       : this.#calls.prepared(queryRequest(root, encoded(commands), readStepReply), options);
@@ -89,15 +93,16 @@ export class RootKey {
   ): Promise<Result> {
     const root = this.#storedKey();
     if (root !== undefined && claim.isLong !== true && this.#context.turns.pass())
-      return work(new Sender(this.calls, root, options));
+      return work(new Sender(this.calls, root, options, claim));
     return this.calls.runLongCall(options, (begun) => this.#awaitTurn(claim, begun, work));
   }
 
   async #awaitTurn<Result>(
-    { keys, isWrite, isLong }: Claim,
+    claim: Claim,
     options: OperationOptions,
     work: (sender: Sender, turn: KeyTurn) => Promise<Result>,
   ): Promise<Result> {
+    const { keys, isWrite, isLong } = claim;
     const { turns, ports } = this.#context;
     // Other calls may wait for the same answer about the range.
     const { signal, ...withoutSignal } = options;
@@ -118,7 +123,7 @@ export class RootKey {
       for (; root === undefined; root = this.#storedKey())
         await this.#range?.learn({ ...withoutSignal, timeoutMs: leftMs });
       // A long call has its whole time for each request.
-      result = work(new Sender(this.calls, root, isLong ? options : { ...options, timeoutMs: leftMs }), turn);
+      result = work(new Sender(this.calls, root, isLong ? options : { ...options, timeoutMs: leftMs }, claim), turn);
       if (isLong) await result;
     } finally {
       turn.end();

@@ -213,7 +213,7 @@ export class TransactionRun implements Transaction {
 
   /** Sends the writes, unless what was read has changed. Returns whether they were committed. */
   async commit(options: OperationOptions): Promise<boolean> {
-    const claim = { keys: () => this.#writes.list.map(({ name }) => name), isWrite: true };
+    const claim = { keys: () => this.#writes.list.map(({ name }) => name), isWrite: true, commutes: true };
     const { replies } = await this.#root.execute([...this.#guard(), this.#writes.command()], options, true, claim);
     if (replies[0] !== undefined) this.#writes.check(replies[0]);
     return replies.length !== 0;

@@ -7,11 +7,15 @@ import {
   type MemDbError,
   Namespace,
   Opcode,
+  STAMP_BYTES,
+  STAMP_WINDOW,
+  STAMP_WINDOW_MAX,
+  stampCounter,
 } from '@memdb/protocol';
 import type { Link, OperationHandler } from '../connection/link.js';
+import type { Session } from '../connection/session.js';
 import type { Turn } from '../connection/turn.js';
 import type { Random } from '../ports.js';
-import { BatchPart } from '../request/batch.js';
 import {
   abortedError,
   clusterResetError,
@@ -27,16 +31,25 @@ import {
 } from '../request/failures.js';
 import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Lane, type Operation, State } from '../request/operation.js';
-import type { PreparedRequest, Target } from '../request/prepared-request.js';
+import { Kind, type Line, type Place } from '../request/place.js';
+import { PROBE, type PreparedRequest, type Target } from '../request/prepared-request.js';
 import { readReply } from '../request/reply-reader.js';
-import { isTooLateToRetry, retryDelayMs } from '../request/retry.js';
+import { isTooLateToRetry, mayRetry, retryDelayMs } from '../request/retry.js';
 import { Batches } from './batches.js';
-import { Operations, type OperationsContext } from './operations.js';
+import { isEarly, isFirst, passesStranded } from './call-order.js';
+import { inCallOrder } from './operation-pool.js';
+import { Operations, type OperationsContext, placesOf } from './operations.js';
 import type { Routes } from './routes.js';
+import { SilenceWatch } from './silence-watch.js';
 import type { Statistics } from './statistics.js';
+
+const PROBE_TIMEOUT_MS = 10_000;
+/** A plain add waits no longer than this for reads and serial adds, since those may be waiting for a majority. */
+const PLAIN_ADD_WAIT_MS_MAX = 100;
 
 /** The dependencies and callbacks that the client passes to its dispatcher. */
 export interface DispatcherContext extends OperationsContext {
+  readonly session: Session;
   /** Called when a node's answer shows that the client's topology is out of date. */
   onStaleTopology(link: Link): void;
   /** Lets no request be sent on an untested connection if the program has stood for long. */
@@ -53,8 +66,8 @@ export interface Reachability {
 
 /**
  * Decides which connection an operation takes, whether it is retried after a failure, and when it is given up.
- * Invariant: **a plain write that was sent is never sent again, unless it was answered `not-applied`**. Otherwise a
- * delayed first attempt could overwrite a newer write of another client.
+ * Invariant: **a plain write is sent again only above the bounds of its earlier attempts, whose answers no longer count**
+ * (docs/design/quorum.md#repeats). Otherwise a delayed first attempt could hide a newer write of another client.
  */
 export class Dispatcher implements OperationHandler {
   /** The routing table of the current topology; undefined until the first topology arrives. */
@@ -69,6 +82,7 @@ export class Dispatcher implements OperationHandler {
   readonly #statistics: Statistics;
   readonly #random: Random;
   readonly #batches: Batches;
+  readonly #silence: SilenceWatch;
 
   constructor(context: DispatcherContext) {
     this.#context = context;
@@ -80,9 +94,16 @@ export class Dispatcher implements OperationHandler {
       context,
       (operation, nowMs) => this.#onOperationTimer(operation, nowMs),
       (operation) => this.abort(operation),
+      (operation) => this.#onTurn(operation),
     );
     this.turn = this.operations.turn;
     this.#batches = new Batches(this.operations, context.scratch, (operation) => this.dispatch(operation));
+    this.#silence = new SilenceWatch({
+      ports: context.ports,
+      silentAfterMs: context.settings.silentAfterMs,
+      probe: (link, done) => this.sendInternalRequest(link, PROBE, PROBE_TIMEOUT_MS, () => done(), done),
+      leave: (link) => this.leave(link),
+    });
   }
 
   /** Starts the timeout of an operation and sends it. The caller takes it from the pool and fills it in first. */
@@ -132,6 +153,13 @@ export class Dispatcher implements OperationHandler {
   dispatch(operation: Operation): void {
     const { routes } = this;
     const { part, prepared } = operation;
+    if (
+      operation.isWrite &&
+      operation.window === 0 &&
+      routes?.takesTerms === true &&
+      this.#context.settings.repeatWrites
+    )
+      operation.window = STAMP_WINDOW;
     if (part === undefined && prepared === undefined) {
       const keyLength = this.#scratch.load(operation.key);
       if (isValidKeyLength(keyLength, operation.opcode === Opcode.set)) this.#dispatchKey(operation);
@@ -149,7 +177,7 @@ export class Dispatcher implements OperationHandler {
     if (routes === undefined || prepared === undefined) this.operations.park(operation);
     else if (prepared.target.kind === 'owners') this.#dispatchNamed(operation, prepared.target, routes);
     else {
-      const link = routes.pickLinkForTarget(prepared.target, operation.attempts);
+      const link = routes.pickLinkForTarget(prepared.target, operation.skip);
       if (link === undefined) this.operations.park(operation);
       else this.operations.sendOrQueue(operation, link);
     }
@@ -160,10 +188,23 @@ export class Dispatcher implements OperationHandler {
     for (const operation of this.operations.takeParked()) this.dispatch(operation);
   }
 
-  /** Counts a cluster reset, and forgets the order of earlier writes, as keys hash differently in the new cluster. */
+  /** Counts a cluster reset. No write is sent again, and the other calls queue anew, as keys hash differently in the new cluster. */
   onClusterReset(): void {
+    const { operations } = this;
     this.era++;
-    this.operations.order.forgetAllWrites();
+    for (const operation of operations.pool.all()) {
+      const { number, isWrite, lastError, state } = operation;
+      if (number === 0) continue;
+      if (isWrite && lastError !== undefined && state !== State.sent) {
+        operations.fail(operation, lastError);
+        continue;
+      }
+      if (state === State.waiting) {
+        operations.leaveQueue(operation);
+        operations.park(operation);
+      }
+      for (const place of placesOf(operation)) operations.order.end(place, 'none');
+    }
   }
 
   /** Fails the operations that wait for a connection, once the nodes have refused the access key. */
@@ -177,6 +218,19 @@ export class Dispatcher implements OperationHandler {
     this.operations.pump(link);
   }
 
+  watch(link: Link): void {
+    if (this.routes?.takesTerms === true) this.#silence.watch(link);
+  }
+
+  /** Uses a node again that has said that it cannot serve: once it answers a probe, or on trial if it is too old for that. */
+  reconsider(link: Link): void {
+    const trust = (): void => {
+      link.isUnavailable = false;
+    };
+    if (this.routes?.takesTerms !== true) trust();
+    else if (link.canPing) this.sendInternalRequest(link, PROBE, PROBE_TIMEOUT_MS, trust, () => {});
+  }
+
   reply(operation: Operation, link: Link, bytes: Uint8Array, view: DataView, frame: number, end: number): void {
     const flags = frameFlags(view, frame);
     const { form, part, prepared } = operation;
@@ -186,22 +240,75 @@ export class Dispatcher implements OperationHandler {
       const refusal = this.#batches.processBatchReply(operation, part, bytes, view, frame, end);
       if (refusal === undefined) this.operations.retire(operation);
       else this.#onErrorReply(operation, link, refusal);
+    } else if (isEarly(operation.place)) {
+      this.operations.detachFromLink(operation);
+      this.dispatch(operation);
     } else if (prepared !== undefined) {
       this.operations.succeed(operation, prepared.read(bytes, view, frame + FRAME_HEADER_BYTES, end));
-    } else this.operations.succeed(operation, readReply(form, bytes, view, frame, end, flags));
+    } else {
+      const value = readReply(form, bytes, view, frame, end, flags);
+      const { place } = operation;
+      if (operation.isWrite && place?.later !== undefined && end - frame >= FRAME_HEADER_BYTES + STAMP_BYTES)
+        (place.line as Line).acknowledgedCounter = stampCounter(view, frame + FRAME_HEADER_BYTES);
+      this.operations.succeed(operation, value);
+    }
   }
 
   connectionLost(link: Link, sent: readonly Operation[], error: MemDbError): void {
-    const unsent = this.operations.takeQueued(link);
-    // Unbind all of them first, so that a rerouted write does not follow one that is still bound to this connection.
-    for (const operation of unsent) this.operations.detachFromLink(operation);
-    for (const operation of sent) this.operations.detachFromLink(operation);
-    for (const operation of sent) {
-      const lost = lostRequestError(operation, error);
-      if (operation.hasEffect || operation.form === Form.own) this.operations.fail(operation, lost);
-      else this.#retry(operation, lost, 0);
+    this.#silence.forget(link);
+    this.#takeBack(sent, this.operations.takeQueued(link), (operation) => lostRequestError(operation, error));
+  }
+
+  /** Takes back from a node that is to be avoided what another node can do. Its connections stay open. */
+  leave(avoided: Link): void {
+    const { operations } = this;
+    for (const link of avoided.family) {
+      if (!avoided.main.isAvoided) return;
+      const open = link.pending.operations.filter(
+        (one): one is Operation => one !== undefined && this.#hasOtherNode(one),
+      );
+      const sent: Operation[] = [];
+      for (const operation of inCallOrder(open)) {
+        const caller = operation.prepared?.caller;
+        if (isTooLateToRetry(operation, this.turn.nowMs())) continue;
+        if (caller !== undefined) caller.onNodeLeft();
+        else if (operation.isRepeatable) sent.push(operation);
+        else this.#strand(operation);
+      }
+      const unsent = link.queue.filter((operation) => this.#hasOtherNode(operation));
+      for (const operation of unsent) operations.leaveQueue(operation);
+      link.abandonAll(sent, () =>
+        this.#takeBack(sent, unsent, ({ hasEffect }) =>
+          silentNodeError(link.address, hasEffect ? 'unknown' : 'not-applied'),
+        ),
+      );
     }
-    for (const operation of unsent) this.dispatch(operation);
+  }
+
+  #hasOtherNode({ form, prepared, hash }: Operation): boolean {
+    const target = prepared?.target;
+    if (form === Form.own || target?.kind === 'node') return false;
+    const isOfKey = target === undefined || target.kind === 'owners';
+    return (isOfKey ? this.routes?.pick(hash, 0) : this.routes?.pickLinkForTarget(target, 1))?.isAvoided === false;
+  }
+
+  #strand(operation: Operation): void {
+    for (const place of placesOf(operation)) this.operations.order.strand(place);
+  }
+
+  /** Sends again or fails the operations that have left a connection: `sent` have no answer, and `unsent` were queued. */
+  #takeBack(sent: readonly Operation[], unsent: readonly Operation[], errorOf: (sent: Operation) => MemDbError): void {
+    const { operations } = this;
+    const all = inCallOrder([...sent, ...unsent]).map((operation) => ({ operation, number: operation.number }));
+    // First all of them come back, so that none follows another to that connection, and each knows which later ones are in doubt.
+    for (const { operation } of all) operations.detachFromLink(operation);
+    for (const operation of sent) if (operation.window !== 0) operations.giveUp(operation);
+    for (const operation of sent) if (!operation.isRepeatable) operations.fail(operation, errorOf(operation));
+    for (const { operation, number } of all) {
+      if (operation.number !== number) continue;
+      if (operation.state === State.sent) this.#retry(operation, errorOf(operation), 0);
+      else this.dispatch(operation);
+    }
   }
 
   /** Routes and sends a single-key operation. Its key must already be loaded into the shared `KeyScratch` buffer. */
@@ -211,83 +318,126 @@ export class Dispatcher implements OperationHandler {
       operations.park(operation);
       return;
     }
-    operation.hash = this.#scratch.hash(routes.hashSeed);
-    if (operation.isWrite) this.#dispatchWrite(operation, routes);
-    else this.#dispatchRead(operation, routes);
+    const hash = this.#scratch.hash(routes.hashSeed);
+    operation.hash = hash;
+    if (operation.lane === undefined)
+      operation.place = operations.placeOf(operation, operation.key, hash, operation.place);
+    const { place } = operation;
+    if (operation.isWrite && place !== undefined && this.#endIfFollowed(operation, place)) return;
+    const usual = routes.pick(hash, operation.skip);
+    const shared = operation.isWrite || !isFirst(place) ? undefined : operations.sharedReads.pick(operation, routes);
+    // The usual replica comes next.
+    if (shared !== undefined) operation.stays = shared === usual ? 0 : 1;
+    this.#sendInTurn(operation, shared ?? usual);
   }
 
-  #dispatchWrite(operation: Operation, routes: Routes): void {
+  /** Keeps a plain write from passing a later one that may have been applied. Returns whether there is one. Hot path. */
+  #endIfFollowed(write: Operation, place: Place): boolean {
     const { operations } = this;
-    const { order } = operations;
-    const { hash } = operation;
-    if (operations.recallSharedReads(hash, routes)) this.#scratch.load(operation.key);
-    if (this.#batches.readBeforeWrite(hash)) this.#scratch.load(operation.key);
-    operations.sharedReads.noteWrite(operation.level);
-    if (operation.sequence === 0) operation.sequence = order.registerWrite(hash);
-    else if (operation.lastError !== undefined && !order.isLatestWrite(hash, operation.sequence)) {
-      operations.fail(operation, operation.lastError);
-      return;
-    }
-    const link = order.linkInUse(hash) ?? routes.pick(hash, operation.attempts);
-    if (link === undefined) {
-      operations.park(operation);
-      return;
-    }
-    order.bindKeyToLink(hash, link);
-    operations.sendOrQueue(operation, link);
-  }
-
-  #dispatchRead(operation: Operation, routes: Routes): void {
-    const { operations } = this;
-    const { order, sharedReads } = operations;
-    const { hash, attempts } = operation;
-    const shared = order.linkInUse(hash) === undefined ? sharedReads.share(operation, routes) : undefined;
-    if (attempts === 0) operation.wasDiverted = shared !== undefined && shared !== routes.pick(hash, 0);
-    if (shared !== undefined) {
-      operations.sendOrQueue(operation, shared);
-      return;
-    }
-    if (operations.recallSharedReads(hash, routes)) this.#scratch.load(operation.key);
-    const link =
-      order.linkForRead(hash, attempts) ?? routes.pick(hash, operation.wasDiverted ? attempts - 1 : attempts);
-    if (link === undefined) operations.park(operation);
-    else operations.sendAsUsual(operation, link);
+    const { lastError } = write;
+    if (lastError === undefined) return false;
+    const later = operations.order.successorOf(place);
+    // A late copy of a write in doubt could hide one that is not stamped above its bound.
+    if (place.passed === 'overwritten' && place.floor <= place.passedAbove) operations.succeed(write, undefined);
+    else if (later !== undefined && later.level >= place.level) operations.endWith(write, place, later);
+    else if (later !== undefined || place.passed !== 'no') operations.fail(write, lastError);
+    else return false;
+    return true;
   }
 
   /** Routes and sends a prepared request for the replicas of a key or counter. */
   #dispatchNamed(operation: Operation, { name, skip }: Target & { kind: 'owners' }, routes: Routes): void {
     const { operations } = this;
+    const { caller } = operation.prepared as PreparedRequest;
     const hash = this.#scratch.hashOf(name, routes.hashSeed);
     operation.hash = hash;
-    operations.recallSharedReads(hash, routes);
-    if (operation.hasEffect) {
-      this.#batches.readBeforeWrite(hash);
-      if (name.namespace === Namespace.key) operations.sharedReads.noteSerialWrite(hash);
+    if (operation.hasEffect && name.namespace === Namespace.key) operations.sharedReads.noteSerialWrite(hash);
+    let place = caller?.place ?? operation.place;
+    if (operation.role === 'main' && operation.lane === undefined) {
+      if (place?.line === undefined) place = this.#enter(operation, name.namespace, routes);
+      operation.place = place;
     }
-    const link = routes.pick(hash, skip + operation.attempts);
-    if (link === undefined) operations.park(operation);
-    else operations.sendAsUsual(operation, link);
+    if (caller !== undefined) {
+      caller.place = place;
+      operation.terms.clear();
+    }
+    if (place?.kind === Kind.serial) {
+      if (place.passed !== 'no' && !place.isInDoubt && operation.lastError !== undefined) {
+        operations.fail(operation, operation.lastError);
+        return;
+      }
+      if (routes.takesTerms) operation.terms.followedUpTo = operations.order.followedUpTo(place);
+    }
+    this.#sendInTurn(operation, routes.pick(hash, skip + operation.skip));
+  }
+
+  #enter({ hash, hasEffect, opcode, innerKeys }: Operation, namespace: number, routes: Routes): Place | undefined {
+    const { order } = this.operations;
+    let kind: Kind = namespace === Namespace.counter || innerKeys?.commutes === true ? Kind.commuting : Kind.serial;
+    if (opcode === Opcode.counterDelete) kind = Kind.alone;
+    else if (!hasEffect) kind = Kind.read;
+    if (innerKeys === undefined) return order.enter(kind, hash);
+    let call: Place | undefined;
+    for (const key of innerKeys.keys())
+      call = order.enter(kind, this.#scratch.hashOf({ namespace, key }, routes.hashSeed) ^ hash, call);
+    return call;
+  }
+
+  /** Sends an operation if its turn has come, or lets it wait. `chosen` is the connection that it would take alone. Hot path. */
+  #sendInTurn(operation: Operation, chosen: Link | undefined): void {
+    const { operations } = this;
+    const { place } = operation;
+    if (chosen === undefined) {
+      operations.park(operation);
+      return;
+    }
+    const link = place === undefined ? chosen : operations.order.admit(place, chosen);
+    if (place === undefined || link !== undefined) operations.sendOrQueue(operation, link ?? chosen);
+    else if (passesStranded(place)) {
+      operations.order.end(place, 'none');
+      operations.sendOrQueue(operation, chosen);
+    } else {
+      operations.wait(operation, place);
+      const beganAtMs = operation.deadlineAt - operation.timeoutMs;
+      if (isPlainAdd(operation) && this.turn.nowMs() < beganAtMs + PLAIN_ADD_WAIT_MS_MAX)
+        operations.pool.setDueTime(operation, Math.min(operation.deadlineAt, beganAtMs + PLAIN_ADD_WAIT_MS_MAX));
+    }
+  }
+
+  #onTurn(operation: Operation): void {
+    this.operations.leaveQueue(operation);
+    this.#armTimerAndDispatch(operation);
   }
 
   #onErrorReply(operation: Operation, link: Link, refusal: MemDbError): void {
+    const { operations } = this;
     const { part, opcode } = operation;
     const needed = featureOf(opcode);
     // Operations since release 0.6.0 have no bit, so only that release's message shows its age.
     const isUnknown = needed === 0 ? refusal.message.includes('does not know operation') : !link.hasFeature(needed);
     const isTooOld = isUnknown && !refusal.retryable;
     const error = isTooOld ? olderNodeError(link.node, refusal) : refusal;
-    if (part !== undefined && !part.isAlone && (error.code === 'batch-too-large' || error.code === 'frame-too-large')) {
-      this.operations.detachFromLink(operation);
-      operation.part = new BatchPart(part.batch, part.indexes, true);
-      this.dispatch(operation);
+    if (part !== undefined && (error.code === 'batch-too-large' || error.code === 'frame-too-large')) {
+      if (operation.isWrite) operation.lastError = error;
+      this.#batches.sendSingly(operation, part);
+      operations.retire(operation);
       return;
     }
     if (error.code === 'overloaded' && operation.prepared === undefined) link.onOverloaded();
     if (error.code === 'unavailable') link.main.isUnavailable = true;
     if (error.code === 'shutting-down') link.main.drain();
     if (error.code === 'wrong-epoch' || error.code === 'not-replica') this.#context.onStaleTopology(link);
+    const isBounded = operation.window !== 0 && mayRetry(operation, error);
+    if (isBounded && error.outcome === 'unknown') operations.giveUp(operation);
+    // Another repeat, or a node's restart, has raised the clocks. The reply has shown how far.
+    if (isBounded && error.code === 'clock-ahead' && this.#context.session.counter >= operation.terms.bound) {
+      operation.window = Math.min(2 * operation.window, STAMP_WINDOW_MAX);
+      operation.stays++;
+      this.#retry(operation, error, 0);
+      return;
+    }
     const delayMs = retryDelayMs(operation, error, this.routes?.replicas ?? 1, this.#random);
-    if (delayMs === undefined) this.operations.fail(operation, error);
+    if (delayMs === undefined) operations.fail(operation, error);
     else this.#retry(operation, error, delayMs);
   }
 
@@ -320,7 +470,7 @@ export class Dispatcher implements OperationHandler {
       this.#failWithTimeout(operation);
       return;
     }
-    operation.prepared?.waiter?.onUnanswered();
+    operation.prepared?.caller?.onUnanswered();
     if (this.operations.isParked(operation) && this.#context.connections().isKeyRefused) {
       this.failParkedOperations();
       return;
@@ -330,6 +480,7 @@ export class Dispatcher implements OperationHandler {
       return;
     }
     this.operations.pool.scheduleNextCheck(operation);
+    if (state === State.waiting && isPlainAdd(operation)) this.operations.order.letPass(operation.place as Place);
     if (link === undefined) return;
     const isQueued = state === State.queued;
     // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.
@@ -342,6 +493,7 @@ export class Dispatcher implements OperationHandler {
     if (!isSilent && !isStuck) return;
     link.isSilent = true;
     link.main.isSilent = true;
+    if (!isQueued && !operation.isRepeatable && operation.prepared?.caller === undefined) this.#strand(operation);
     if (operation.hasEffect || operation.form === Form.own) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
     if (!reliesOnOthers && !isStuck && operation.leftLink?.isSilent === false) return;
@@ -355,11 +507,11 @@ export class Dispatcher implements OperationHandler {
 
   /**
    * Whether a read must now leave a node that has said nothing since its previous check, although the node spoke before that, or
-   * the read may just be slow. It does not pass a write to its key.
+   * the read may just be slow.
    */
   #isLastChance(operation: Operation): boolean {
     if (operation.hasEffect || operation.form === Form.own || operation.prepared?.target.kind === 'node') return false;
-    return this.operations.pool.isLastCheck(operation) && !this.operations.hasWriteToKeyOf(operation);
+    return this.operations.pool.isLastCheck(operation) && !placesOf(operation).some(isEarly);
   }
 
   #failWithTimeout(operation: Operation): void {
@@ -394,4 +546,8 @@ export class Dispatcher implements OperationHandler {
     if (isSent) operation.link?.abandon(operation);
     this.operations.fail(operation, error);
   }
+}
+
+function isPlainAdd({ place, prepared }: Operation): boolean {
+  return place?.kind === Kind.commuting && prepared?.caller === undefined;
 }

@@ -17,6 +17,7 @@ export class OperationPool {
   readonly #operations: Operation[] = [];
   #free: Int32Array = new Int32Array(INITIAL_CAPACITY);
   #freeCount = 0;
+  #taken = 0;
   #dueMs: Float64Array = new Float64Array(INITIAL_CAPACITY).fill(NEVER);
   readonly #turn: Turn;
   readonly #alarm: Alarm;
@@ -36,8 +37,19 @@ export class OperationPool {
     return this.#operations.length - this.#freeCount;
   }
 
+  /** The operations in use, in the order of their calls. */
+  all(): Operation[] {
+    return inCallOrder(this.#operations.filter(({ number }) => number !== 0));
+  }
+
   take(): Operation {
-    if (this.#freeCount > 0) return this.#operations[this.#free[--this.#freeCount] as number] as Operation;
+    const operation =
+      this.#freeCount > 0 ? (this.#operations[this.#free[--this.#freeCount] as number] as Operation) : this.#create();
+    operation.number = ++this.#taken;
+    return operation;
+  }
+
+  #create(): Operation {
     const index = this.#operations.length;
     if (index === this.#dueMs.length) this.#grow();
     const operation = new Operation(index);
@@ -108,4 +120,8 @@ export class OperationPool {
 
 function silenceMsOf({ timeoutMs }: Operation): number {
   return Math.min(UNRESPONSIVE_AFTER_MS, timeoutMs / UNRESPONSIVE_TIMEOUT_DIVISOR);
+}
+
+export function inCallOrder(operations: Operation[]): Operation[] {
+  return operations.sort((one, other) => one.number - other.number);
 }

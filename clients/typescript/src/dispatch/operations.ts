@@ -2,21 +2,26 @@ import type { MemDbError } from '@memdb/protocol';
 import { Lanes } from '../connection/lanes.js';
 import type { Link } from '../connection/link.js';
 import { Turn } from '../connection/turn.js';
-import type { Settings } from '../options.js';
+import type { Key, Settings } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import type { Batch, BatchPart } from '../request/batch.js';
-import { backlogError, queueFullError, retriesTimedOutError, timeoutError } from '../request/failures.js';
+import {
+  backlogError,
+  queueFullError,
+  repeatFailedError,
+  retriesTimedOutError,
+  timeoutError,
+} from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
+import { Kind, type Place } from '../request/place.js';
 import { isTooLateToRetry } from '../request/retry.js';
 import { withCall } from '../request/tracing.js';
-import { OpenReads } from './open-reads.js';
-import { OperationPool } from './operation-pool.js';
-import type { Routes } from './routes.js';
+import { CallOrder, isFirst } from './call-order.js';
+import { inCallOrder, OperationPool } from './operation-pool.js';
 import { SharedReads } from './shared-reads.js';
 import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
-import { WriteOrder } from './write-order.js';
 
 /** Load shedding: an operation that finds the queue too long retries once after this delay, and then fails. */
 const SHED_DELAY_MS = 4;
@@ -37,8 +42,7 @@ export interface OperationsContext {
 export class Operations {
   readonly turn: Turn;
   readonly pool: OperationPool;
-  readonly order: WriteOrder = new WriteOrder();
-  readonly openReads: OpenReads = new OpenReads();
+  readonly order: CallOrder;
   readonly sharedReads: SharedReads;
   readonly lanes: Lanes;
   readonly #signals: SignalWatch;
@@ -52,12 +56,14 @@ export class Operations {
   #internalCount = 0;
   #whenIdle: (() => void) | undefined = undefined;
 
-  /** `onDue` is called when an operation's timer fires, `onAbort` when its signal has fired. */
+  /** `onDue` is called when an operation's timer fires, `onAbort` when its signal has fired, `onTurn` when it may leave. */
   constructor(
     { ports, settings, scratch, statistics }: OperationsContext,
     onDue: (operation: Operation, nowMs: number) => void,
     onAbort: (operation: Operation) => void,
+    onTurn: (operation: Operation) => void,
   ) {
+    this.order = new CallOrder(onTurn);
     this.turn = new Turn(ports.clock, ports.timers);
     this.pool = new OperationPool(this.turn, ports.timers, onDue);
     this.sharedReads = new SharedReads(this.turn, ports.random.uint32());
@@ -68,7 +74,7 @@ export class Operations {
     this.#maxQueued = settings.maxQueued;
   }
 
-  /** The number of operations that wait for a connection, or for capacity on one. */
+  /** The number of operations that wait for a connection, for capacity on one, or for earlier calls. */
   get queued(): number {
     return this.#queued;
   }
@@ -87,7 +93,7 @@ export class Operations {
   }
 
   /** Creates an operation for a subset of a batch's keys, with the same options, deadline and abort signal. */
-  fork(operation: Operation, part: BatchPart): Operation {
+  fork(operation: Operation, part: BatchPart | undefined): Operation {
     const fork = this.pool.take();
     fork.opcode = operation.opcode;
     fork.form = operation.form;
@@ -97,7 +103,9 @@ export class Operations {
     fork.expiresAtMs = operation.expiresAtMs;
     fork.timeoutMs = operation.timeoutMs;
     fork.deadlineAt = operation.deadlineAt;
+    fork.window = operation.window;
     fork.attempts = operation.attempts;
+    fork.stays = operation.stays;
     fork.lastError = operation.lastError;
     fork.leftLink = operation.leftLink;
     fork.signal = operation.signal;
@@ -107,11 +115,53 @@ export class Operations {
     return fork;
   }
 
+  /** The place of a plain read or write of one key: `known` while that is still in its line, or else a new one. Hot path. */
+  placeOf({ isWrite, level }: Operation, key: Key, hash: number, known: Place | undefined): Place {
+    if (known?.line !== undefined) return known;
+    const place = this.order.enter(isWrite ? Kind.write : Kind.read, hash);
+    if (!isWrite) return place;
+    this.sharedReads.noteWrite(level);
+    place.key = key;
+    place.level = level;
+    return place;
+  }
+
+  /** Holds an operation until `CallOrder` says that its turn may have come. */
+  wait(operation: Operation, place: Place): void {
+    operation.state = State.waiting;
+    place.waiting = operation;
+    this.#queued++;
+  }
+
+  /** Lets a plain write end with a later one to its key, whose next attempt is then stamped above the bounds of both. */
+  endWith(write: Operation, place: Place, later: Place): void {
+    this.order.end(place, 'none');
+    write.state = State.waiting;
+    later.floor = Math.max(later.floor, place.floor);
+    later.since = Math.min(later.since, place.since);
+    later.overwritten ??= [];
+    later.overwritten.push({ operation: write, number: write.number });
+    for (const earlier of place.overwritten ?? []) later.overwritten.push(earlier);
+    place.overwritten = undefined;
+  }
+
+  /** Notes that the attempt that was last sent may have been applied. The next one of a plain write is stamped above its bound. */
+  giveUp(operation: Operation): void {
+    for (const place of placesOf(operation)) {
+      this.#statistics.repeats++;
+      this.order.doubt(place);
+      place.floor = Math.max(place.floor, operation.terms.bound);
+      place.since = Math.min(place.since, Math.max(operation.sentAtCounter, place.line?.acknowledgedCounter ?? 0));
+    }
+  }
+
   /** Sends an operation, or queues it while its link is full. A single key must be in `KeyScratch` already. Hot path. */
   sendOrQueue(operation: Operation, main: Link): void {
     const { lane } = operation;
     const link = lane === undefined ? main : this.lanes.pick(main, lane, operation.hasEffect);
     operation.link = link;
+    if (operation.place !== undefined)
+      this.order.depart(operation.place, link, operation.prepared?.caller?.sequence ?? 0);
     if (this.#endLateRetry(operation)) return;
     if (link.hasCapacity && link.queue.length === 0) {
       operation.state = State.sent;
@@ -132,7 +182,8 @@ export class Operations {
         continue;
       }
       link.window.onDequeued(nowMs);
-      // This also covers a batch key that is sent alone, which has `key` set.
+      // Its node can be silent only from now on.
+      this.pool.scheduleNextCheck(operation);
       this.#scratch.load(operation.key);
       operation.state = State.sent;
       link.request(operation, nowMs);
@@ -152,7 +203,7 @@ export class Operations {
 
   /** Removes and returns all operations that wait for a node. */
   takeParked(): Operation[] {
-    return this.#takeAll(this.#parked);
+    return inCallOrder(this.#takeAll(this.#parked));
   }
 
   /** Removes and returns all operations that are queued on `link`. */
@@ -161,8 +212,10 @@ export class Operations {
   }
 
   leaveQueue(operation: Operation): void {
-    if (operation.list === undefined) return;
-    operation.list.remove(operation);
+    const { list, place } = operation;
+    if (list !== undefined) list.remove(operation);
+    else if (place?.waiting === operation) place.waiting = undefined;
+    else return;
     this.#queued--;
   }
 
@@ -171,89 +224,60 @@ export class Operations {
     if (operation.link === undefined) return;
     operation.link = undefined;
     operation.chunksAtCheck = -1;
-    const { part, route } = operation;
-    operation.route = undefined;
-    if (route === 'shared') this.sharedReads.leaveShared(operation);
-    else if (route === 'usual') this.sharedReads.leaveUsual(operation.hash);
-    else if (part === undefined) {
-      if (operation.isWrite) this.order.unbindKeyFromLink(operation.hash);
-    } else if (operation.isWrite) {
-      for (const index of part.indexes) this.order.unbindKeyFromLink(part.batch.hashes[index] as number);
-    } else {
-      for (const index of part.indexes) this.sharedReads.leaveUsual(part.batch.hashes[index] as number);
-      if (!part.isAlone) this.openReads.remove(operation, part);
-    }
-  }
-
-  /** Whether a plain write is unfinished to a key of this read, which has a connection. */
-  hasWriteToKeyOf({ part, route, hash }: Operation): boolean {
-    const isWritten = (ofKey: number): boolean => this.order.linkInUse(ofKey) !== undefined;
-    if (part === undefined) return route !== undefined && isWritten(hash);
-    return part.indexes.some((index) => isWritten(part.batch.hashes[index] as number));
-  }
-
-  /** Sends a request on one key, other than a plain write, on that key's usual connection. */
-  sendAsUsual(operation: Operation, link: Link): void {
-    operation.route = 'usual';
-    this.sharedReads.enterUsual(operation.hash);
-    this.sendOrQueue(operation, link);
-  }
-
-  /** Call it before a call that is no shared read; see `SharedReads`. It overwrites `KeyScratch` if it returns true. Hot path. */
-  recallSharedReads(hash: number, routes: Routes): boolean {
-    let read = this.sharedReads.earliestOf(hash);
-    if (read === undefined) return false;
-    while (read !== undefined) {
-      const { laterShared: later, link: former }: Operation = read;
-      const link = routes.pick(read.hash, 0);
-      read.wasDiverted = false;
-      if (link === former) {
-        this.sharedReads.leaveShared(read);
-        this.sharedReads.enterUsual(read.hash);
-        read.route = 'usual';
-      } else {
-        this.leaveQueue(read);
-        this.detachFromLink(read);
-        if (read.state === State.sent) former?.abandon(read);
-        this.#scratch.load(read.key);
-        if (link === undefined) this.park(read);
-        else this.sendAsUsual(read, link);
-      }
-      // A connection may end when a request is abandoned, and then hands back the others itself.
-      read = later?.route === 'shared' ? later : this.sharedReads.earliestOf(hash);
-    }
-    return true;
+    for (const place of placesOf(operation)) this.order.comeBack(place);
   }
 
   succeed(operation: Operation, value: unknown): void {
-    const { resolve, form } = operation;
+    const { resolve, form, place } = operation;
     if (form !== Form.own) this.#statistics.succeeded++;
+    const isOwnPlace = operation.prepared?.caller === undefined;
     this.retire(operation);
+    if (isOwnPlace) this.#endPlace(place, undefined);
     resolve(value as never);
   }
 
-  fail(operation: Operation, error: MemDbError): void {
-    const { reject, part, form, call, calledKey } = operation;
+  fail(operation: Operation, given: MemDbError): void {
+    const { reject, part, form, call, calledKey, place } = operation;
+    const isOwnPlace = operation.prepared?.caller === undefined;
+    const error = isOwnPlace && place?.isInDoubt === true ? repeatFailedError(given) : given;
     if (part === undefined && form !== Form.own) this.#countFailure(error);
     this.retire(operation);
+    if (isOwnPlace) this.#endPlace(place, error);
+    else if (place !== undefined) this.order.comeBack(place);
     if (part === undefined) reject(call === undefined ? error : withCall(error, call, calledKey));
     else for (const index of part.indexes) this.failKey(part.batch, index, error);
   }
 
   succeedKey(batch: Batch, index: number, value: unknown): void {
     this.#statistics.succeeded++;
+    this.#endPlace(batch.places[index], undefined);
     batch.succeed(index, value);
   }
 
-  failKey(batch: Batch, index: number, error: MemDbError): void {
+  failKey(batch: Batch, index: number, given: MemDbError): void {
+    const place = batch.places[index];
+    const error = place?.isInDoubt === true ? repeatFailedError(given) : given;
     this.#countFailure(error);
+    this.#endPlace(place, error);
     batch.fail(index, error);
+  }
+
+  /** Takes a call out of its line, and ends the earlier writes that end with it. Hot path. */
+  #endPlace(place: Place | undefined, error: MemDbError | undefined): void {
+    if (place === undefined) return;
+    this.order.end(place, error === undefined ? 'applied' : error.outcome === 'unknown' ? 'maybe' : 'none');
+    if (place.overwritten === undefined) return;
+    for (const { operation, number } of place.overwritten) {
+      if (operation.number !== number) continue;
+      if (error === undefined) this.succeed(operation, undefined);
+      else this.fail(operation, operation.lastError ?? error);
+    }
   }
 
   /** Releases an operation that has ended, or whose keys were handed to other operations. */
   retire(operation: Operation): void {
     this.leaveQueue(operation);
-    this.detachFromLink(operation);
+    operation.chunksAtCheck = -1;
     if (operation.signal !== undefined) this.#signals.drop(operation, operation.signal);
     if (operation.form === Form.own) this.#internalCount--;
     operation.call = operation.calledKey = undefined;
@@ -290,7 +314,7 @@ export class Operations {
     const isCrowded = window.waitMs(queue.length) > operation.timeoutMs / 2;
     const passesOthers = operation.attempts > 0 || (operation.lane !== undefined && link === link.main);
     if (passesOthers || operation.prepared !== undefined || !isCrowded) {
-      this.#enqueue(operation, queue, passesOthers);
+      this.#enqueue(operation, queue, passesOthers && placesOf(operation).every(isFirst));
     } else if (operation.lastError !== undefined) {
       this.fail(operation, operation.lastError);
     } else {
@@ -301,14 +325,14 @@ export class Operations {
     }
   }
 
-  #enqueue(operation: Operation, list: OperationList, isFirst = false): void {
+  #enqueue(operation: Operation, list: OperationList, isAtFront = false): void {
     if (this.#queued >= this.#maxQueued && operation.lane === undefined) {
       this.fail(operation, queueFullError(this.#maxQueued));
       return;
     }
     operation.state = State.queued;
     this.#queued++;
-    if (isFirst) list.unshift(operation);
+    if (isAtFront) list.unshift(operation);
     else list.push(operation);
   }
 
@@ -328,4 +352,10 @@ export class Operations {
 /** Its answer would hardly come in time, and its outcome would then be unknown. */
 function isTooLateToWrite({ hasEffect, deadlineAt, timeoutMs }: Operation, nowMs: number): boolean {
   return hasEffect && deadlineAt - nowMs < timeoutMs * TIME_LEFT_SHARE_MIN;
+}
+
+/** Of a frame, those of its keys. */
+export function placesOf({ part, place }: Operation): Place[] {
+  if (part !== undefined) return part.indexes.flatMap((index) => part.batch.places[index] ?? []);
+  return place === undefined ? [] : [place];
 }

@@ -12,7 +12,7 @@ import {
 import type { Link } from '../connection/link.js';
 import type { Address } from '../ports.js';
 import type { Target } from '../request/prepared-request.js';
-import { bucketOf } from './write-order.js';
+import { bucketOf } from './call-order.js';
 
 /** A node of the topology, and the connections to it that take requests. */
 export class NodeEntry {
@@ -30,7 +30,7 @@ export class NodeEntry {
     this.address = address;
   }
 
-  /** The connection for keys of this hash, or undefined when none is up. Keys that follow each other's writes share it. Hot path. */
+  /** The connection for keys of this hash, or undefined when none is up. Hot path. */
   pick(hash: number): Link | undefined {
     const count = this.ready.length;
     return count === 1 ? this.ready[0] : count === 0 ? undefined : this.ready[bucketOf(hash) % count];
@@ -70,6 +70,8 @@ export class Routes {
   readonly takesAnsweredIds: boolean;
   /** Whether the nodes time the tickets of locks, and so want to hear of waiters. */
   readonly timesLocks: boolean;
+  /** Whether writes may have terms. The nodes of such a cluster also answer probes. */
+  readonly takesTerms: boolean;
   readonly #partitions: number;
   readonly #preferenceLists: Uint16Array;
   /** The preference lists with the replicas of nearer zones first. */
@@ -88,6 +90,7 @@ export class Routes {
     this.replicas = topology.replicas;
     this.takesAnsweredIds = formatOf(topology) >= 3;
     this.timesLocks = capabilitiesOf(formatOf(topology)).timedLocks;
+    this.takesTerms = capabilitiesOf(formatOf(topology)).repeats;
     this.#partitions = topology.partitions;
     this.#readers = new Uint8Array(keepsOneOrder(topology) ? topology.partitions : 0);
     this.#readers.fill(topology.replicas);
@@ -158,7 +161,7 @@ export class Routes {
     for (let at = 0; at < this.replicas; at++) {
       const link = this.nodes[this.#nearestFirst[first + ((at + skip) % this.replicas)] as number]?.pick(hash);
       if (link === undefined) continue;
-      if (!link.isSilent && !link.isUnavailable) return link;
+      if (!link.isAvoided) return link;
       if (avoided === undefined || (avoided.isSilent && !link.isSilent)) avoided = link;
     }
     return avoided ?? this.pickAnyLink();
@@ -189,7 +192,7 @@ export class Routes {
     for (let at = 0; at < nodes.length; at++) {
       const link = nodes[this.#roundRobin++ % nodes.length]?.pick(0);
       if (link === undefined) continue;
-      if (!link.isSilent && !link.isUnavailable) return link;
+      if (!link.isAvoided) return link;
       if (avoided?.isSilent !== false) avoided = link;
     }
     return avoided;

@@ -9,6 +9,8 @@ export interface Statistics {
   unknown: number;
   /** Number of retries, summed over all operations. */
   retries: number;
+  /** Attempts of writes that were given up although they may have been applied, as when their node was lost. */
+  repeats: number;
   /** Connections that were lost after they had been up. */
   connectionsLost: number;
   /** Number of connections that were opened to replace an earlier connection to the same node. */
@@ -16,7 +18,16 @@ export interface Statistics {
 }
 
 export function createStatistics(): Statistics {
-  return { operations: 0, succeeded: 0, notApplied: 0, unknown: 0, retries: 0, connectionsLost: 0, reconnects: 0 };
+  return {
+    operations: 0,
+    succeeded: 0,
+    notApplied: 0,
+    unknown: 0,
+    retries: 0,
+    repeats: 0,
+    connectionsLost: 0,
+    reconnects: 0,
+  };
 }
 
 /** The value of `db.stats`: the client's cumulative counters and its current load. */

@@ -1,5 +1,6 @@
 import type { MemDbError } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
+import type { Place } from './place.js';
 
 /** The result for one key of `getMany` or `setMany`: a value (undefined if the key is absent), or an error. */
 export type ManyResult<Result> =
@@ -14,9 +15,7 @@ export class Batch {
   readonly keys: readonly Key[];
   /** The values of a setMany, in the order of `keys`; empty for a getMany. */
   readonly values: readonly Value[];
-  readonly hashes: Uint32Array;
-  /** For each key of a setMany, the write's position in the client's call order. */
-  readonly sequences: Uint32Array;
+  readonly places: (Place | undefined)[];
   readonly #results: (ManyResult<unknown> | undefined)[];
   #missing: number;
   readonly #done: (results: ManyResult<unknown>[]) => void;
@@ -30,8 +29,7 @@ export class Batch {
     this.kind = kind;
     this.keys = keys;
     this.values = values;
-    this.hashes = new Uint32Array(keys.length);
-    this.sequences = new Uint32Array(keys.length);
+    this.places = new Array(keys.length).fill(undefined);
     this.#results = new Array(keys.length).fill(undefined);
     this.#missing = keys.length;
     this.#done = done;
@@ -57,23 +55,10 @@ export class Batch {
 export class BatchPart {
   readonly batch: Batch;
   /** Indexes into the batch's `keys` of the keys that have no result yet. */
-  indexes: readonly number[];
-  /** True if the keys are sent as individual gets or sets, because their values do not fit into one batch frame. */
-  readonly isAlone: boolean;
-  #takenOut: Set<number> | undefined;
+  readonly indexes: readonly number[];
 
-  constructor(batch: Batch, indexes: readonly number[], isAlone: boolean) {
+  constructor(batch: Batch, indexes: readonly number[]) {
     this.batch = batch;
     this.indexes = indexes;
-    this.isAlone = isAlone;
-  }
-
-  /** Leaves a key to another operation, although this one's frame may still have it (`OpenReads`). */
-  takeOut(index: number): void {
-    this.#takenOut = (this.#takenOut ?? new Set<number>()).add(index);
-  }
-
-  isTakenOut(index: number): boolean {
-    return this.#takenOut?.has(index) === true;
   }
 }

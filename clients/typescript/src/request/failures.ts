@@ -7,9 +7,10 @@ import {
   type ProtocolError,
   tlsFailure,
   VALUE_BYTES_HARD_MAX,
+  withoutOutcome,
 } from '@memdb/protocol';
 import type { Address } from '../ports.js';
-import type { Operation } from './operation.js';
+import { type Operation, State } from './operation.js';
 
 // The errors that the client itself raises, each with its code, its outcome and advice.
 
@@ -55,17 +56,16 @@ export function commandsTooLargeError(bytes: number): MemDbError {
 
 export function timeoutError(operation: Operation, isSent: boolean): MemDbError {
   const outcome = isSent ? outcomeOfSent(operation) : 'not-applied';
-  const what = isSent ? 'No answer came' : 'The request could not be sent';
+  const unsent =
+    operation.state === State.waiting ? 'An earlier call on its key did not end' : 'The request could not be sent';
+  const what = isSent ? 'No answer came' : unsent;
   return new MemDbError('timeout', `${what} within ${operation.timeoutMs} ms. ${describeOutcome(operation, outcome)}`, {
     outcome,
     node: operation.link?.node,
   });
 }
 
-/**
- * The error for an operation whose time ran out between retries. Its outcome is `not-applied`, because only attempts
- * without effect are retried.
- */
+/** The error for an operation whose time ran out between attempts. See `repeatFailedError` for one that may have been applied. */
 export function retriesTimedOutError(last: MemDbError, attempts: number, timeoutMs: number): MemDbError {
   const tries = attempts === 1 ? 'once' : `${attempts} times`;
   return new MemDbError(last.code, `${last.message} (tried ${tries} within ${timeoutMs} ms)`, {
@@ -74,6 +74,14 @@ export function retriesTimedOutError(last: MemDbError, attempts: number, timeout
     node: last.node,
     cause: last,
   });
+}
+
+/** The failure of a repeat says nothing about the attempts before it. */
+export function repeatFailedError(error: MemDbError): MemDbError {
+  if (error.outcome === 'unknown') return error;
+  const { code, retryable, node, isLasting, cause } = error;
+  const message = `${withoutOutcome(error.message)}. An earlier attempt may have been applied: read the key to find out.`;
+  return new MemDbError(code, message, { outcome: 'unknown', retryable, node, isLasting, cause });
 }
 
 export function unreachableError(timeoutMs: number, reason: string): MemDbError {
@@ -166,9 +174,9 @@ export function clusterResetError(): MemDbError {
   return new MemDbError('connection-lost', message, { outcome: 'not-applied', retryable: false });
 }
 
-export function silentNodeError(address: Address): MemDbError {
+export function silentNodeError(address: Address, outcome: Outcome = 'not-applied'): MemDbError {
   return new MemDbError('timeout', `The node at ${formatSeed(address)} has gone silent.`, {
-    outcome: 'not-applied',
+    outcome,
     node: formatSeed(address),
   });
 }

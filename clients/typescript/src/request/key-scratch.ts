@@ -1,12 +1,5 @@
 import { TextEncoder } from 'node:util';
-import {
-  counterHash,
-  KEY_BYTES_HARD_MAX,
-  keyHash,
-  Namespace,
-  type SerialName,
-  STORED_KEY_BYTES_MAX,
-} from '@memdb/protocol';
+import { counterHash, KEY_BYTES_HARD_MAX, keyHash, Namespace, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import type { Key } from '../options.js';
 
 /** Size of the key buffer: the longest key at three bytes per character, the worst case of UTF-8. */
@@ -64,7 +57,7 @@ export class KeyScratch {
   }
 
   /** The hash of a key or counter, whose name becomes the current key. */
-  hashOf({ namespace, key }: SerialName, seed: number): number {
+  hashOf({ namespace, key }: { readonly namespace: number; readonly key: Key }, seed: number): number {
     const length = Math.min(this.load(key), STORED_KEY_BYTES_MAX);
     return (namespace === Namespace.counter ? counterHash : keyHash)(this.bytes, this.view, 0, length, seed);
   }

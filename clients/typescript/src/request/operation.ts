@@ -1,7 +1,8 @@
-import type { MemDbError } from '@memdb/protocol';
+import { type MemDbError, Terms } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
 import type { Address } from '../ports.js';
 import type { BatchPart } from './batch.js';
+import type { Place } from './place.js';
 import type { PreparedRequest } from './prepared-request.js';
 
 /** The kinds of result that an operation can have, which determine how its reply is decoded. */
@@ -20,8 +21,8 @@ export const Form = {
 } as const;
 export type Form = (typeof Form)[keyof typeof Form];
 
-/** The lifecycle states of an operation. */
-export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3 } as const;
+/** The lifecycle states of an operation. One is `waiting` for earlier calls on its key. */
+export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3, waiting: 4 } as const;
 export type State = (typeof State)[keyof typeof State];
 
 /** The kinds of requests that have connections of their own (`Lanes`). The reply to a watch may be long, so it has another. */
@@ -30,8 +31,18 @@ export type Lane = 'locks' | 'lock-watches';
 /** The option by which the client's own calls choose a lane. */
 export const LANE: unique symbol = Symbol('lane');
 
+/** The option by which a call in an atomic database names its keys there. Its order is kept for each of those. */
+export const INNER_KEYS: unique symbol = Symbol('inner keys');
+
+export interface InnerKeys {
+  readonly keys: () => readonly Key[];
+  /** Whether it is the commit of a transaction, which has no order with other commits. */
+  readonly commutes?: boolean;
+}
+
 export interface LaneOption {
   readonly [LANE]?: Lane | undefined;
+  readonly [INNER_KEYS]?: InnerKeys | undefined;
 }
 
 /** The connection that an operation was sent on or is queued for, reduced to the members that operations need. */
@@ -43,6 +54,7 @@ export interface OperationLink {
   readonly chunks: number;
   /** True if the node has sent nothing for a while although a reply is due. */
   isSilent: boolean;
+  readonly isAvoided: boolean;
   /** The connection by which routes know this one's node: itself, unless it is that of a lane. */
   readonly main: OperationLink;
   /** Stops waiting for the reply to this operation. */
@@ -59,6 +71,8 @@ export class Operation {
   calledKey: Key | undefined = undefined;
   /** This object's index in the operation pool and in the pool's array of timers. */
   readonly index: number;
+  /** Tells this use of the object from others, and grows in the order of the calls. */
+  number = 0;
   state: State = State.idle;
   opcode = 0;
   form: Form = Form.nothing;
@@ -83,16 +97,24 @@ export class Operation {
   deadlineAt = 0;
   timeoutMs = 0;
   hash = 0;
-  /** The write's position in call order (`WriteOrder`). 0 before the first attempt. */
-  sequence = 0;
+  innerKeys: InnerKeys | undefined = undefined;
+  /** Its place in `CallOrder`. The keys of a batch have theirs in the `Batch`. */
+  place: Place | undefined = undefined;
+  /**
+   * Of an attempt of a serial call. Only the `main` one keeps the call's place. A `hedge` goes beside it. One that was `left` at a
+   * silent node is not sent again.
+   */
+  role: 'main' | 'hedge' | 'left' = 'main';
+  /** The terms of the attempt that was last sent. */
+  readonly terms: Terms = new Terms();
+  /** Of a plain write: how far an attempt's bound lies above the session's counter; 0 if it is never repeated. */
+  window = 0;
   /** The connection that the operation was sent on or is queued for. */
   link: OperationLink | undefined = undefined;
-  /** How `SharedReads` counts it while it has a connection. Undefined for plain writes, batches, and requests without a key. */
-  route: 'shared' | 'usual' | undefined = undefined;
-  /** Whether its first attempt went to another replica than the usual one, which therefore comes next. */
-  wasDiverted = false;
-  earlierShared: Operation | undefined = undefined;
-  laterShared: Operation | undefined = undefined;
+  /** The time and the session's counter when it was last sent, and the bytes of that request. */
+  sentAtMs = 0;
+  sentAtCounter = 0;
+  sentBytes = 0;
   /** The correlation id of the request that was sent. */
   correlation = 0;
   /**
@@ -101,8 +123,9 @@ export class Operation {
   chunksAtSend = 0;
   /** That count when the operation last checked its node; -1 before its first check on this connection. */
   chunksAtCheck = -1;
-  /** The number of failed attempts so far. It is also the index in the preference list of the replica to try next. */
+  /** The number of failed attempts so far, and of those that do not move the next one on in the preference list. */
   attempts = 0;
+  stays = 0;
   /** The connection that it has first left because of its silence. */
   leftLink: OperationLink | undefined = undefined;
   /** Why the last attempt failed. */
@@ -115,7 +138,17 @@ export class Operation {
     this.index = index;
   }
 
-  /** Whether the operation changes anything. If so, it is resent only after a `not-applied` answer. */
+  /** The index in the preference list of the replica to try next. */
+  get skip(): number {
+    return Math.max(0, this.attempts - this.stays);
+  }
+
+  /** Whether it may be sent again although an attempt has had no answer. A serial call does that itself. */
+  get isRepeatable(): boolean {
+    return this.form !== Form.own && (!this.hasEffect || this.window !== 0);
+  }
+
+  /** Whether the operation changes anything. */
   get hasEffect(): boolean {
     return this.isWrite || this.prepared?.hasEffect === true;
   }
@@ -133,11 +166,15 @@ export class Operation {
     this.reject = ignore;
     this.signal = undefined;
     this.lane = undefined;
-    this.sequence = 0;
+    this.number = 0;
+    this.innerKeys = undefined;
+    this.place = undefined;
+    this.role = 'main';
+    this.window = 0;
     this.link = undefined;
     this.leftLink = undefined;
     this.attempts = 0;
-    this.wasDiverted = false;
+    this.stays = 0;
     this.lastError = undefined;
   }
 }
@@ -171,6 +208,13 @@ export class OperationList {
     else this.#first.previous = operation;
     this.#first = operation;
     this.length++;
+  }
+
+  filter(matches: (operation: Operation) => boolean): Operation[] {
+    const found: Operation[] = [];
+    for (let operation = this.#first; operation !== undefined; operation = operation.next)
+      if (matches(operation)) found.push(operation);
+    return found;
   }
 
   shift(): Operation | undefined {

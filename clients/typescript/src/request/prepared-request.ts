@@ -15,6 +15,7 @@ import {
   type SerialState,
   STORED_KEY_BYTES_MAX,
 } from '@memdb/protocol';
+import type { Place } from './place.js';
 
 /** Which nodes can answer a request. */
 export type Target =
@@ -32,6 +33,17 @@ export type ReadBody<Result> = (bytes: Uint8Array, view: DataView, start: number
 /** The bytes of a request, or a function that appends the same ones each time it is sent, and never throws. */
 export type RequestBody = Uint8Array | ((out: OutgoingBuffer) => void);
 
+/** A serial call, of which a request is one attempt. The call keeps its place from attempt to attempt, and ends it. */
+export interface SerialCaller {
+  place: Place | undefined;
+  /** The sequence of its id. */
+  readonly sequence: number;
+  /** Is told whenever the request is found unanswered, which is within a quarter of its time limit from each sending. */
+  onUnanswered(): void;
+  /** Is told that the client avoids the node of an attempt, which stays open. */
+  onNodeLeft(): void;
+}
+
 /** A request whose body is encoded in advance. Ordinary reads and writes of keys take a faster path instead. */
 export interface PreparedRequest<Result = unknown> {
   readonly opcode: Opcode;
@@ -45,8 +57,7 @@ export interface PreparedRequest<Result = unknown> {
   readonly isLongPoll?: boolean;
   /** The number of cluster resets when the request was made. If set, the request fails unsent after a further reset. */
   readonly era?: number | undefined;
-  /** Is told whenever the request is found unanswered, which is within a quarter of its time limit from each sending. */
-  readonly waiter?: { onUnanswered(): void };
+  readonly caller?: SerialCaller;
   readonly read: ReadBody<Result>;
 }
 
@@ -101,3 +112,6 @@ export const PING: PreparedRequest = {
   target: { kind: 'any' },
   read: readNothing,
 };
+
+/** A ping that a node refuses while it cannot serve. */
+export const PROBE: PreparedRequest = { ...PING, body: Uint8Array.of(0x3f) };

@@ -19,13 +19,14 @@ export function isTooLateToRetry({ hasEffect, deadlineAt, timeoutMs }: Operation
   return atMs >= deadlineAt - (hasEffect ? Math.min(LAST_ANSWER_MS, timeoutMs * LAST_ANSWER_SHARE) : 0);
 }
 
-/** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
+/** Whether another attempt is safe and may help. It is not safe for a write without a bound that may have been applied. */
 export function mayRetry(operation: Operation, error: MemDbError): boolean {
   return (
     operation.form !== Form.own &&
+    operation.role !== 'left' &&
     !error.isLasting &&
     error.retryable &&
-    (error.outcome === 'not-applied' || !operation.hasEffect)
+    (error.outcome === 'not-applied' || operation.isRepeatable)
   );
 }
 

@@ -37,6 +37,7 @@ export class ClientActor implements Actor {
   #pending = 0;
   #restUntilMs = 0;
   #writeLevels = WRITE_LEVELS;
+  #repeats = true;
 
   constructor(context: WorkloadContext, name: string, token: SharedToken) {
     this.#context = context;
@@ -69,10 +70,14 @@ export class ClientActor implements Actor {
     const program = `${this.#name}.${++this.#programs}`;
     // Only a client that never writes at `one` shares its reads among the replicas.
     this.#writeLevels = random.chance(0.5) ? WRITE_LEVELS : WRITE_LEVELS.filter((level) => level !== 'one');
+    this.#repeats = random.chance(0.8);
     return libraryClient(cluster, world.createPorts(program, true), {
       key: this.#context.options.tenancy.key,
       timeoutMs: TIMEOUT_MS,
       connectTimeoutMs: 60_000,
+      repeatWrites: this.#repeats,
+      // With the shortest wait it gives up on living nodes too.
+      silentAfterMs: random.pick([6, 60]),
       connectionsPerNode: random.pick([1, 1, 2, 3]),
       token: random.chance(0.5) ? this.#token.counter : String(this.#token.counter),
     });
@@ -242,7 +247,7 @@ export class ClientActor implements Actor {
     const level = LEVEL[consistency];
     const writes = keys.map((key) => workload.beginWrite(random, key, true, level, `${this.#name} in a batch`));
     const token = this.#tokenNow();
-    const client = this.#db;
+    const ends = writes.map((write) => this.#writeEnds(write, token));
     const entries = writes.map((write) => [write.key, write.value ?? ''] as const);
     this.#run(
       this.#db.setMany(entries, { consistency, ...this.#timeout() }),
@@ -251,8 +256,8 @@ export class ClientActor implements Actor {
           const result = results[index];
           if (result?.key !== write.key) {
             broken.add(`setMany answered ${String(result?.key)} in its place`, write.key);
-          } else if (result.error === undefined) workload.acknowledge(write, undefined, token, client);
-          else workload.failWrite(write, result.error.outcome, result.error.message);
+          } else if (result.error === undefined) ends[index][0]();
+          else ends[index][1](result.error);
         }
       },
       () => broken.add('setMany rejected as a whole'),
@@ -262,8 +267,11 @@ export class ClientActor implements Actor {
   #writeEnds(write: WriteEvent, token: number): [() => void, (error: MemDbError) => void] {
     const { workload } = this.#context;
     const client = this.#db;
+    if (this.#repeats) write.counterMax = Number.POSITIVE_INFINITY;
     return [
       () => {
+        // A write at `one` may get a second stamp after its answer.
+        if (write.counterMax !== undefined && write.level !== LEVEL.one) write.counterMax = client.session.token;
         workload.acknowledge(write, undefined, token, client);
         this.#checkToken(client, write.key, write.stamp);
       },

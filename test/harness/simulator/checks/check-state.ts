@@ -58,8 +58,8 @@ function isSame(one: HeldVersion, other: HeldVersion): boolean {
 
 /**
  * Checks the logs of all nodes. One stamp of a key has one content (docs/design/quorum.md#stamps). No log has a value
- * whose write was answered not-applied, or was never made. No plain write has stamps of two coordinators, since a write
- * is resent only if it was refused before it was stored. `evicts`: a deletion may carry the stamp of the evicted value.
+ * whose write was answered not-applied, or was never made. No stamp of a repeated write exceeds the acknowledged one,
+ * and no other write has stamps of two coordinators. `evicts`: a deletion may carry the stamp of the evicted value.
  */
 export function checkLogs(
   cluster: SimCluster,
@@ -104,6 +104,9 @@ export function checkLogs(
         if (write === undefined) broken.add(`${name} logged ${valueText(value)}, which nobody wrote`, key);
         else if (write.outcome === 'not-applied') {
           broken.add(`${name} logged write ${write.id}, which was answered not-applied`, key);
+        } else if (write.counterMax !== undefined) {
+          if (cursor.counter > write.counterMax)
+            broken.add(`${name} logged write ${write.id} as ${version}, above the stamp that was acknowledged`, key);
         } else {
           const coordinator = coordinators.get(write.id) ?? cursor.node;
           coordinators.set(write.id, cursor.node);

@@ -26,6 +26,8 @@ export interface WriteEvent {
   outcome: WriteOutcome;
   /** Undefined if the reply had no stamp, as with the client library, and none was found on a replica. */
   stamp: SeenStamp | undefined;
+  /** Of a client that repeats writes: its session's counter at the answer, or infinity without an acknowledgement. */
+  counterMax?: number;
 }
 
 /** The result of a read: the value, or only whether the key has one. */

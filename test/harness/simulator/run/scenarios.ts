@@ -20,10 +20,13 @@ import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
 import { simulateJoins } from './simulate-joins.js';
 import { simulateKeyRotations } from './simulate-key-rotations.js';
+import { simulateLateCopies } from './simulate-late-copies.js';
 import { simulateLateWrites } from './simulate-late-writes.js';
+import { simulateLostNodes } from './simulate-lost-nodes.js';
 import { simulateMemory } from './simulate-memory.js';
 import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOldLogs } from './simulate-old-logs.js';
+import { simulateOrder } from './simulate-order.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
 import { simulatePromotions } from './simulate-promotions.js';
@@ -36,7 +39,6 @@ import { simulateRights } from './simulate-rights.js';
 import { simulateRoundlessReads } from './simulate-roundless-reads.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
-import { simulateSharedReads } from './simulate-shared-reads.js';
 import { simulateSlowHolders } from './simulate-slow-holders.js';
 import { simulateSlowPages } from './simulate-slow-pages.js';
 import { simulateSmallestSettings } from './simulate-smallest-settings.js';
@@ -76,7 +78,9 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['resets', simulateResets],
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
-  ['shared-reads', simulateSharedReads],
+  ['order', simulateOrder],
+  ['late-copies', simulateLateCopies],
+  ['lost-nodes', simulateLostNodes],
   ['memory', simulateMemory],
   ['inspection', simulateInspection],
   ['turns', simulateTurns],

@@ -44,7 +44,7 @@ test('writes to one key keep their order when they were called before any node w
   t.is(decoder.decode(fake.cluster.values.get('a')), '49');
 });
 
-test('a refused write is not retried once the program has issued a later write to the same key', async (t) => {
+test('a refused write is not repeated after a later write to its key, which has overwritten it', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   let refusals = 0;
@@ -56,12 +56,8 @@ test('a refused write is not retried once the program has issued a later write t
       return 'handled';
     };
   }
-  const first = db.set('a', 'first');
-  const second = db.set('a', 'second');
-  const error = await fake.failure(first);
-  await fake.settle(second);
-  t.is(error.code, 'overloaded');
-  t.is(error.outcome, 'not-applied');
+  await fake.settle(Promise.all([db.set('a', 'first'), db.set('a', 'second')]));
+  t.is(fake.cluster.requests.filter(({ key }) => key === 'a').length, 2);
   t.is(decoder.decode(fake.cluster.values.get('a')), 'second');
   t.is(refusals, 1);
 });

@@ -1,0 +1,135 @@
+import type { MemDbError } from '@memdb/protocol';
+import { Alarm } from '../connection/alarm.js';
+import type { Link } from '../connection/link.js';
+import type { ClientPorts } from '../ports.js';
+import { Form } from '../request/operation.js';
+
+/** Silence is counted in ticks, so that a pause of the program counts against no node. Option `silentAfterMs` has this many. */
+const TICKS = 6;
+/** A node is probed when a request has waited for so many. It is left after the rest. */
+const PROBE_TICKS = 2;
+/** A node that has paused lately gets twice as long as that pause. A longer one than this was a failure, and earns nothing. */
+const PAUSE_TICKS_MAX = 25;
+const PAUSE_HALF_LIFE_MS = 7000;
+/** A connection that has only long polls is probed once in so many ticks. */
+const IDLE_TICKS = 10;
+/** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond at least. */
+const BYTES_PER_MS = 1000;
+
+class Pulse {
+  /** The connection's counts at the last tick. */
+  chunks = 0;
+  pushedBytes = 0;
+  silentTicks = 0;
+  isProbed = false;
+  /** When it was last probed. */
+  probedAtMs = 0;
+  /** The longest recent pause, and when it ended. */
+  pauseTicks = 0;
+  pausedAtMs = 0;
+}
+
+export interface SilenceWatchOptions {
+  readonly ports: ClientPorts;
+  readonly silentAfterMs: number;
+  readonly probe: (link: Link, done: (error?: MemDbError) => void) => void;
+  /** Called again and again while the node of `link` is to be avoided. */
+  readonly leave: (link: Link) => void;
+}
+
+/**
+ * Finds the nodes that a client should leave (docs/design/client.md#silent-nodes): those that say nothing although they owe an
+ * answer and a probe, and those that refuse the probe. A node that is merely slow answers something, so overload causes no repeats.
+ */
+export class SilenceWatch {
+  readonly #options: SilenceWatchOptions;
+  readonly #tickMs: number;
+  readonly #alarm: Alarm;
+  readonly #watched: Set<Link> = new Set();
+  readonly #pulses: WeakMap<Link, Pulse> = new WeakMap();
+  #isBusy = false;
+
+  constructor(options: SilenceWatchOptions) {
+    this.#options = options;
+    this.#tickMs = Math.ceil(options.silentAfterMs / TICKS);
+    this.#alarm = new Alarm(options.ports.timers);
+  }
+
+  /** Called once in a turn for a connection that has sent requests. Hot path. */
+  watch(link: Link): void {
+    this.#watched.add(link);
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    this.#alarm.start(this.#tickMs, this.#tick);
+  }
+
+  /** Called when a connection has ended, so that no timer outlives the client. */
+  forget(link: Link): void {
+    if (!this.#watched.delete(link) || this.#watched.size !== 0) return;
+    this.#isBusy = false;
+    this.#alarm.stop();
+  }
+
+  readonly #tick = (): void => {
+    const nowMs = this.#options.ports.clock.monotonicMs();
+    let isBusy = false;
+    this.#isBusy = true;
+    for (const link of [...this.#watched]) {
+      const pulse = this.#pulses.get(link) ?? new Pulse();
+      this.#pulses.set(link, pulse);
+      if (this.#check(link, pulse, nowMs)) isBusy = true;
+      else if (link.pending.inFlight === 0) this.#watched.delete(link);
+    }
+    this.#isBusy = isBusy && this.#watched.size !== 0;
+    if (this.#watched.size !== 0) this.#alarm.start((isBusy ? 1 : IDLE_TICKS) * this.#tickMs, this.#tick);
+  };
+
+  /** Returns whether the connection needs the next tick. */
+  #check(link: Link, pulse: Pulse, nowMs: number): boolean {
+    const tickMs = this.#tickMs;
+    let sentAtMs = link.queue.length === 0 ? Number.POSITIVE_INFINITY : 0;
+    let bytes = 0;
+    let hasLongPoll = false;
+    for (const operation of link.pending.operations) {
+      if (operation === undefined || operation.form === Form.own) continue;
+      if (operation.prepared?.isLongPoll === true) hasLongPoll = true;
+      else sentAtMs = Math.min(sentAtMs, operation.sentAtMs);
+      bytes = Math.max(bytes, operation.sentBytes);
+    }
+    const isOverdue = nowMs - sentAtMs >= PROBE_TICKS * tickMs + link.roundTripMs;
+    const { chunks, pushedBytes } = link;
+    const hasSpoken = chunks !== pulse.chunks || (pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes);
+    pulse.chunks = chunks;
+    pulse.pushedBytes = pushedBytes;
+    const pauseTicks = pulse.pauseTicks * 0.5 ** ((nowMs - pulse.pausedAtMs) / PAUSE_HALF_LIFE_MS);
+    if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.canProbe))) pulse.silentTicks++;
+    else {
+      const ticks = pulse.silentTicks + PROBE_TICKS - link.roundTripMs / tickMs;
+      if (pulse.silentTicks !== 0 && ticks > pauseTicks && ticks <= PAUSE_TICKS_MAX) {
+        pulse.pauseTicks = ticks;
+        pulse.pausedAtMs = nowMs;
+      }
+      pulse.silentTicks = 0;
+    }
+    const travelTicks = Math.floor((2 * link.roundTripMs + bytes / BYTES_PER_MS) / tickMs);
+    if (pulse.silentTicks >= Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS + travelTicks) {
+      link.isSilent = link.main.isSilent = true;
+      this.#options.leave(link);
+    }
+    const isIdle = hasLongPoll && nowMs - pulse.probedAtMs >= IDLE_TICKS * tickMs;
+    if ((isOverdue || isIdle) && !pulse.isProbed && link.canProbe) this.#probe(link, pulse, nowMs);
+    return pulse.isProbed || sentAtMs !== Number.POSITIVE_INFINITY;
+  }
+
+  #probe(link: Link, pulse: Pulse, sentAtMs: number): void {
+    const { probe, leave, ports } = this.#options;
+    pulse.isProbed = true;
+    pulse.probedAtMs = sentAtMs;
+    probe(link, (error) => {
+      pulse.isProbed = false;
+      if (error === undefined) link.roundTripMs = Math.min(link.roundTripMs, ports.clock.monotonicMs() - sentAtMs);
+      // The connection is in the middle of a reply.
+      else if (error.code === 'unavailable') void Promise.resolve().then(() => leave(link));
+    });
+  }
+}

@@ -1,0 +1,103 @@
+import type { Mutant } from './mutants.js';
+
+const CLIENT = 'clients/typescript/dist';
+
+/** Planted in the rules for repeated writes, and in the order of a client's calls. */
+export const REPEAT_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'write-ignores-bound',
+    why: 'A coordinator stamps a late attempt above its bound.',
+    workload: 'late-copies',
+    file: 'dist/src/keys/writes.js',
+    find: '!lamport.isBelow(request.terms.bound, currentCounter)',
+    replace: 'false',
+  },
+  {
+    name: 'round-ignores-bound',
+    why: 'A round stamps a late attempt above its bound.',
+    workload: 'late-copies',
+    file: 'dist/src/serial/apply.js',
+    find: '!lamport.isBelow(terms.bound, stampCounter)',
+    replace: 'false',
+  },
+  {
+    name: 'second-stamp-ignores-bound',
+    why: 'A write that replicas have refused is stamped again above its bound.',
+    workload: 'late-copies',
+    file: 'dist/src/keys/writes.js',
+    find: 'lamport.isBelow(request.terms.bound, superseding)',
+    replace: 'true',
+  },
+  {
+    name: 'repeat-without-floor',
+    why: 'A repeat is not stamped above the bound of its first attempt.',
+    workload: 'late-copies',
+    file: `${CLIENT}/dispatch/operations.js`,
+    find: 'place.floor = Math.max(place.floor, operation.terms.bound);',
+    replace: '',
+  },
+  {
+    name: 'every-write-is-repeated',
+    why: 'A client repeats all its unfinished writes to a key, and not only the last.',
+    workload: 'late-copies',
+    file: `${CLIENT}/dispatch/dispatcher.js`,
+    find: 'operations.order.successorOf(place)',
+    replace: 'undefined',
+  },
+  {
+    name: 'repeat-on-changed-serial-key',
+    why: 'A serial key takes a repeat although it has changed since the first attempt.',
+    workload: 'late-copies',
+    file: 'dist/src/serial/apply.js',
+    find: 'stampCounter > terms.since &&',
+    replace: 'false &&',
+  },
+  {
+    name: 'serial-repeat-passes-follower',
+    why: 'A repeated serial write takes effect after a later one of its client.',
+    workload: 'late-copies',
+    file: 'dist/src/serial/apply.js',
+    find: 'remembered.hasFollowerOf(operation)',
+    replace: 'false',
+  },
+  {
+    name: 'refused-write-passes-later-one',
+    why: 'A refused write is sent again after a later one to its key has taken effect.',
+    workload: 'order',
+    file: `${CLIENT}/dispatch/call-order.js`,
+    find: "place.earlier !== undefined && effect !== 'none'",
+    replace: 'false',
+  },
+  {
+    name: 'any-call-follows-any',
+    why: 'A write goes behind a read, or behind a write of the other kind, which may be repeated after it.',
+    workload: 'order',
+    file: `${CLIENT}/dispatch/call-order.js`,
+    find: 'call.kind === ahead.kind && call.kind !== Kind.alone',
+    replace: 'true',
+  },
+  {
+    name: 'early-answer-counts',
+    why: 'The answer to a read counts although the write before it is still to be repeated.',
+    workload: 'order',
+    file: `${CLIENT}/dispatch/dispatcher.js`,
+    find: 'isEarly(operation.place)',
+    replace: 'false',
+  },
+  {
+    name: 'client-stays-at-silent-node',
+    why: 'A client does not leave a node that answers no probe.',
+    workload: 'lost-nodes',
+    file: `${CLIENT}/dispatch/silence-watch.js`,
+    find: 'this.#options.leave(link);',
+    replace: '',
+  },
+  {
+    name: 'change-forgets-result',
+    why: 'A key keeps nothing by which a repeated change could be answered.',
+    workload: 'lost-nodes',
+    file: 'dist/src/serial/apply.js',
+    find: 'operation.isFromClient && repeats',
+    replace: 'false',
+  },
+];

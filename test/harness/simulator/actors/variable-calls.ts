@@ -1,0 +1,103 @@
+import { type Client, type Database, type ManyResult, MemDbError } from '@memdb/client';
+import type { SimRandom } from '../world/sim-random.js';
+
+/** A call, what it returns if it keeps its order, and the state after it. */
+export interface Step<State> {
+  readonly name: string;
+  readonly result: Promise<unknown>;
+  readonly apply: (state: State) => readonly [result: unknown, state: State];
+  readonly isWrite: boolean;
+}
+
+/** The calls on one key, beside what they would do to a variable. */
+export interface Variable<State = unknown> {
+  readonly name: string;
+  readonly initial: State;
+  /** Makes a call. `likely` is the state if all earlier calls succeed. */
+  call(random: SimRandom, next: string, likely: State): Step<State>;
+}
+
+const read = <State>(name: string, result: Promise<unknown>, of: (state: State) => unknown): Step<State> => ({
+  name,
+  result,
+  apply: (state) => [of(state), state],
+  isWrite: false,
+});
+const write = <State>(name: string, result: Promise<unknown>, apply: Step<State>['apply']): Step<State> => ({
+  name,
+  result,
+  apply,
+  isWrite: true,
+});
+
+async function lastOf(results: Promise<ManyResult<unknown>[]>): Promise<unknown> {
+  const { value, error } = (await results).at(-1) ?? {};
+  if (error instanceof MemDbError) throw error;
+  return value;
+}
+
+export const STRING_CALLS = ['get', 'get', 'getMany', 'contains', 'set', 'set', 'setMany', 'delete', 'cas'] as const;
+/** Those that an atomic database lacks. */
+export const REPLICA_CALLS = ['quorumGet', 'serial set', 'serial delete', 'change'] as const;
+type StringCall = (typeof STRING_CALLS)[number] | (typeof REPLICA_CALLS)[number];
+type Text = string | undefined;
+
+export function stringVariable(db: Client | Database, key: string, calls: readonly StringCall[]): Variable<Text> {
+  const serial = { consistency: 'serial' } as const;
+  const call = (random: SimRandom, next: string, likely: Text): Step<Text> => {
+    const name = random.pick(calls);
+    const put = (result: Promise<unknown>, value: Text) => write<Text>(name, result, () => [undefined, value]);
+    switch (name) {
+      case 'get':
+        return read(name, db.get(key), (value) => value);
+      case 'getMany':
+        return read(name, lastOf(db.getMany([`${key}:beside`, key])), (value) => value);
+      case 'quorumGet':
+        return read(
+          name,
+          db.quorumGet(key).then(({ value }) => value),
+          (value) => value,
+        );
+      case 'contains':
+        return read(name, db.contains(key), (value) => value !== undefined);
+      case 'set':
+        return put(db.set(key, next), next);
+      case 'serial set':
+        return put(db.set(key, next, serial), next);
+      case 'setMany':
+        return put(
+          lastOf(
+            db.setMany([
+              [`${key}:beside`, next],
+              [key, next],
+            ]),
+          ),
+          next,
+        );
+      case 'delete':
+        return put(db.delete(key), undefined);
+      case 'serial delete':
+        return put(db.delete(key, serial), undefined);
+      case 'cas':
+        return write(name, db.cas(key, likely, next), (value) => (value === likely ? [true, next] : [false, value]));
+      case 'change':
+        return write(
+          name,
+          db.change(key, { then: { set: next } }).then(({ before }) => before),
+          (value) => [value, next],
+        );
+    }
+  };
+  return { name: key, initial: undefined, call };
+}
+
+export function listVariable(db: Client | Database, key: string): Variable<readonly string[]> {
+  const list = db.list(key);
+  const call = (random: SimRandom, next: string): Step<readonly string[]> => {
+    const name = random.pick(['push', 'push', 'shift', 'size'] as const);
+    if (name === 'size') return read(name, list.size(), (items) => items.length);
+    if (name === 'shift') return write(name, list.popFirst(), (items) => [items[0], items.slice(1)]);
+    return write(name, list.pushLast([next]), (items) => [items.length + 1, [...items, next]]);
+  };
+  return { name: key, initial: [], call };
+}
