@@ -26,6 +26,7 @@ import {
   type Message,
   Namespace,
   Opcode,
+  PROBE_BYTE,
   ProtocolError,
   RequestOption,
   readCounter,
@@ -276,6 +277,10 @@ export class ClientRequests {
         reconfigurer.onRequest(target, bytes, view, start, end);
         return undefined;
       case 'self':
+        if (opcode === Opcode.ping && end === body + 1 && bytes[body] === PROBE_BYTE) {
+          const refusal = this.#options.replication()?.reach.onProbe();
+          if (refusal !== undefined) return refusal;
+        }
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
         else if (opcode === Opcode.status) {
           const accessKey = rights && { id: rights.keyId, grants: rights.grants };

@@ -88,9 +88,9 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'forwarder-resends-write',
-    why: 'A plain write is sent to another replica when the connection to the first is lost.',
+    why: 'A plain write without a bound is sent to another replica when the connection to the first is lost.',
     file: 'dist/src/requests/forwarder.js',
-    find: 'if (isRead(opcode)) forwarded.body =',
+    find: 'if (isRead(opcode) || forwarded.window !== 0) forwarded.body =',
     replace: 'forwarded.body =',
   },
   {
@@ -112,7 +112,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     name: 'session-token-ignored',
     why: "A client's session token does not advance the node's Lamport clock.",
     file: 'dist/src/model/lamport-clock.js',
-    find: 'this.current = counter; return true;',
+    find: 'this.observe(counter); return true;',
     replace: 'return true;',
   },
   {

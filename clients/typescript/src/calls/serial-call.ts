@@ -124,7 +124,8 @@ export class SerialCall<Result> implements SerialCaller {
     return this.#endMs - this.#context.ports.clock.monotonicMs();
   }
 
-  #sendAttempt(): void {
+  /** `refusal` is that of the attempt before, under another id. */
+  #sendAttempt(refusal?: MemDbError): void {
     const { dispatcher } = this.#context;
     const { ask, read, timeoutMs, signal } = this.#options;
     this.#stopTimer();
@@ -162,6 +163,7 @@ export class SerialCall<Result> implements SerialCaller {
     };
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
+    operation.lastError = refusal;
     operation.lane = this.#options.lane;
     operation.role = isHedge ? 'hedge' : 'main';
     operation.innerKeys = this.#options.innerKeys;
@@ -273,16 +275,12 @@ export class SerialCall<Result> implements SerialCaller {
       return;
     }
     const { dispatcher, ids } = this.#context;
-    if (this.place !== undefined && this.place.passed !== 'no') {
-      this.#fail(error);
-      return;
-    }
     this.#answered.end(this.#tracked, false);
     this.#era = dispatcher.era;
     this.#id = ids.next(this.#era);
     this.#answered = ids.answeredIn(this.#era);
     this.#tracked = this.#answered.track(this.#id.sequence);
-    this.#sendAttempt();
+    this.#sendAttempt(error);
   }
 
   #retryOrFail(error: MemDbError): void {

@@ -8,6 +8,7 @@ import {
   Opcode,
   type OutgoingBuffer,
   PARTITIONS_MAX,
+  PROBE_BYTE,
   ProtocolError,
   type ScanPlace,
   type ScanReply,
@@ -114,4 +115,4 @@ export const PING: PreparedRequest = {
 };
 
 /** A ping that a node refuses while it cannot serve. */
-export const PROBE: PreparedRequest = { ...PING, body: Uint8Array.of(0x3f) };
+export const PROBE: PreparedRequest = { ...PING, body: Uint8Array.of(PROBE_BYTE) };

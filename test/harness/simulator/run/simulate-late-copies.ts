@@ -33,7 +33,7 @@ class Run extends ClientRun {
 
   protected async incident(count: number): Promise<void> {
     const kind = KINDS[count % KINDS.length];
-    const [key, host, isSerial] = [`key-${count}`, `program-${count}`, count >= KINDS.length];
+    const [key, host, isSerial] = [`key-${count}`, `program-${count}`, count >= KINDS.length && kind !== 'late stream'];
     const db = libraryClient(this.#cluster, this.world.createPorts(host, true), {});
     await this.settle(db.ready());
     await this.pass(100);
