@@ -7,7 +7,8 @@ import { ClientRun, resultOrError } from './client-run.js';
 import { LOSSES, loseNode } from './node-losses.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const INCIDENTS = 3;
+/** A node that has paused lately is waited for longer, so each cluster loses one node once. */
+const INCIDENTS = 1;
 const CALL_MS_MAX = 250;
 const SHOP = roomyApplication('shop', 32, 1);
 
@@ -29,7 +30,12 @@ class Run extends ClientRun {
 
   constructor(seed: number) {
     super(seed, 'lost-nodes');
-    this.#cluster = new SimCluster(this.world, { nodes: this.random.pick([3, 3, 6]), hasOneOrder: true, redis: true });
+    this.#cluster = new SimCluster(this.world, {
+      nodes: this.random.pick([3, 3, 6]),
+      hasOneOrder: true,
+      redis: true,
+      hasUsualFuel: true,
+    });
     this.#cluster.start();
     this.#cluster.awaitReady();
   }
@@ -67,8 +73,6 @@ class Run extends ClientRun {
     this.#isCalling = false;
     await this.settle(calling);
     redis.close();
-    // A node that has just paused is waited for longer.
-    await this.pass(30_000);
     for (const text of cluster.fatalTexts()) this.fail(text);
   }
 
@@ -89,7 +93,7 @@ class Run extends ClientRun {
 
   #callers(run: string): Record<string, Caller> {
     const db = this.#db;
-    const atomic = db.database(0);
+    const atomic = db.atomic();
     const session = 's'.repeat(this.random.pick([10, 2000]));
     const touch = async (): Promise<boolean> =>
       (await db.change(`session:${run}`, { if: 'present', expiry: { ttlMs: 60_000 } })).before === session;
