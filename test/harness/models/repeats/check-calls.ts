@@ -30,7 +30,11 @@ export function checkCalls(history: readonly Call[], key: 'plain' | 'turns seria
     if (isHiddenBy((later) => later.kind === 'delete' && promisedAt(later) < read.begin)) return 'deleted data is back';
     if (isHiddenBy((later) => promisedAt(later) < read.begin)) return 'an acknowledged write is hidden';
     if (isHiddenBy((later) => !later.isAtOne && isBefore(later, read))) return 'a client misses its own write';
-    if (key === 'plain' && read === history.at(-1) && isHiddenBy(isOk)) return 'a write at one is hidden for good';
+    // A write at `one` may lose to an earlier write of another client, but in the end to none of its own.
+    const isOverwritten = (source: Call): boolean =>
+      writes.some((later) => isOk(later) && isCalledBefore(source, later));
+    if (key === 'plain' && read === history.at(-1) && sources.every(isOverwritten))
+      return 'a write at one loses to an earlier one of its client';
     if (read.seen !== null && sources.every((source) => promisedAt(source) + source.ttl < read.begin))
       return 'a value outlives its time';
     for (const first of reads.filter(({ end, seen }) => end < read.begin && seen !== read.seen)) {
