@@ -408,6 +408,7 @@ export class KeyWrites extends WriteQueues {
     const request = this.#rebuiltRequest;
     request.target = target;
     request.opcode = queue.opcode(slot);
+    request.consistency = this.consistencyOfQueue(queue);
     request.correlation = queue.correlation(slot);
     request.deadlineMs = queue.deadlineMs(slot);
     request.isPatient = queue.isPatient(slot);

@@ -70,6 +70,10 @@ export abstract class WriteQueues implements RequestsInFlight {
     return set.index * QUEUED_CONSISTENCY_LEVELS + consistency - 1;
   }
 
+  protected consistencyOfQueue(queue: PendingWrites): number {
+    return (this.queues.indexOf(queue) % QUEUED_CONSISTENCY_LEVELS) + 1;
+  }
+
   protected replicaSetOfQueue(lane: number): ReplicaSet {
     return this.#options.sets.sets[Math.floor(lane / QUEUED_CONSISTENCY_LEVELS)];
   }

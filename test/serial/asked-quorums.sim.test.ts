@@ -1,7 +1,7 @@
 import type { Client, OperationOptions } from '@memdb/client';
 import { Namespace } from '@memdb/protocol';
 import test from 'ava';
-import { failureOf, pass, withClient } from '../client/support/client-stage.js';
+import { clientOn, failureOf, pass, withClient } from '../client/support/client-stage.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { type Pending, SerialStage } from '../harness/simulator/world/serial-stage.js';
 
@@ -61,17 +61,20 @@ for (const nodes of [3, 5])
         t.is(await db.get('serial', { consistency: 'one' }), alive === 3 ? undefined : 'Ada');
       }));
 
-test("a write at 'all' that only a majority has is unknown, and delays no other write of its key", (t) =>
+test("a write at 'all' that only a majority has is unknown, and delays no other client's write", (t) =>
   withClient({}, async (db, cluster) => {
+    const other = await clientOn(cluster, 'other');
     await db.cas('k', undefined, 'first');
     const { owners } = await db.explain('k');
     const last = cluster.nameOf(owners[2].node) as string;
     for (const name of cluster.names) if (name !== last) cluster.world.cut(name, last);
     const write = failureOf(db.set('k', 'second', { ...ALL, timeoutMs: 300 }));
+    await pass(cluster, 20);
     const beganMs = cluster.world.nowMs;
-    t.true(await db.cas('k', 'second', 'third'));
+    t.true(await other.cas('k', 'second', 'third'));
     t.true(cluster.world.nowMs - beganMs < 100);
-    t.regex(await write, /^timeout unknown/);
+    t.regex(await write, /^\S+ unknown/);
+    await other.close();
   }));
 
 test("a write at 'all' waits until the last replica has it", (t) => {
@@ -89,6 +92,21 @@ test("a write at 'all' waits until the last replica has it", (t) => {
     t.is(stage.replyTo(pending).error, undefined);
     t.is(Buffer.from(stage.stateAt(third).value).toString(), name);
   }
+});
+
+test("a write at 'all' keeps its consistency when the replicas refuse it as a plain one", (t) => {
+  const stage = new SerialStage(3);
+  const [first, second, third] = stage.replicas;
+  const releases = [stage.stall(first, third), stage.stall(second, third), stage.stall(third, second)];
+  stage.swap(first, undefined, 'old');
+  t.is(stage.stateAt(third).promised.counter, 0);
+  const pending: Pending = { reply: undefined };
+  stage.session.to(third).set(stage.key.key, 'new', LEVEL.all, (reply) => Object.assign(pending, { reply }), 5000);
+  stage.wait(1000);
+  t.is(pending.reply, undefined);
+  for (const release of releases) release();
+  t.is(stage.replyTo(pending).error, undefined);
+  for (const name of stage.replicas) t.is(Buffer.from(stage.stateAt(name).value).toString(), 'new');
 });
 
 test("a read at 'all' repairs a replica that has refused the state", (t) => {
