@@ -2,9 +2,7 @@ package memdb.client;
 
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Function;
 
 /** A call about many keys. It succeeds when every key has a result or an error of its own. */
@@ -14,9 +12,8 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     final byte[] key;
     /** Null in a batch of reads. */
     final byte[] value;
-    int hash;
-    /** The write's number in {@link WriteOrder}; 0 before its first attempt. */
-    long sequence;
+    /** Null before it is first routed. */
+    Place place;
     private int index;
 
     Item(byte[] key, byte[] value) {
@@ -28,8 +25,8 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
   final boolean isWrite;
   final Consistency consistency;
   final Expiry expiry;
-  /** The operations that carry keys of this batch. */
-  final Set<BatchOperation> operations = new LinkedHashSet<>();
+  /** What aborts each operation or call that carries keys of this batch, or has done so. */
+  private final List<Runnable> aborts = new ArrayList<>();
   private final long timeoutMs;
   private final List<Item> items;
   private final Function<byte[], V> convert;
@@ -52,12 +49,28 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
   @Override
   void start() {
     List<Item> sound = failWhere(this::problemOf);
-    if (!sound.isEmpty()) engine.dispatcher.start(new BatchOperation(this, timeoutMs, sound, false));
+    if (isWrite && consistency == Consistency.SERIAL) sound.forEach(this::setSerially);
+    else if (!sound.isEmpty()) engine.dispatcher.start(new BatchOperation(this, timeoutMs, sound));
+  }
+
+  /** A frame of a batch has no room for ids, without which a write could not take effect exactly once. */
+  private void setSerially(Item item) {
+    SerialCall<Void> call = new SerialCall<>(engine, SerialRequest.set(item.key, item.value, expiry), timeoutMs);
+    // The attempts of the call count instead.
+    engine.counts.operations--;
+    aborts.add(call::abortInside);
+    call.startInside(
+        done -> settle(item, new KeyResult<>(shownKey(item), null, null)),
+        error -> settle(item, new KeyResult<>(shownKey(item), null, error)));
+  }
+
+  void add(Operation<?> operation) {
+    aborts.add(() -> engine.dispatcher.abort(operation));
   }
 
   @Override
   void abort() {
-    List.copyOf(operations).forEach(engine.dispatcher::abort);
+    List.copyOf(aborts).forEach(Runnable::run);
   }
 
   @Override

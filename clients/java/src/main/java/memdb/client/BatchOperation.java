@@ -1,25 +1,27 @@
 package memdb.client;
 
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * Some keys of a batch. Routing scatters them into new operations: each key goes to the connection of its replica, and
- * as many go together as one frame may carry.
+ * as many go together as one frame may carry. A key that must wait, is repeated or fits no frame becomes a get or set
+ * of its own.
  */
 final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   /** Bytes that a frame has for items. Consistency and count take 4 bytes, an expiry 8. */
-  private static final int ITEMS_BYTES_MAX = Wire.FRAME_BYTES_FLOOR - Wire.HEADER_BYTES - 4 - 8;
+  private static final int ITEMS_BYTES_MAX = Wire.FRAME_BYTES_FLOOR - Wire.HEADER_BYTES - 4 - 8 - Terms.BYTES_MAX;
   /** Bytes of the length fields before an item of setMany. An item of getMany needs fewer. */
   private static final int ITEM_FIXED_BYTES = 8;
 
   /** Keys that are gathered for one frame. */
   private static final class Group {
-    final List<Batch.Item> items = new ArrayList<>();
+    List<Batch.Item> items = new ArrayList<>();
     int bytes;
 
     boolean hasRoomFor(int itemBytes) {
@@ -28,42 +30,48 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   }
 
   private final Batch<?> batch;
-  private final Set<Batch.Item> takenOut = new HashSet<>();
   /** The keys that have no result yet. */
   private List<Batch.Item> items;
-  /** The keys go one at a time, since their values do not fit into one frame. */
-  private boolean isAlone;
 
-  BatchOperation(Batch<?> batch, long timeoutMs, List<Batch.Item> items, boolean isAlone) {
+  BatchOperation(Batch<?> batch, long timeoutMs, List<Batch.Item> items) {
     super(batch.engine, batch.isWrite ? Request.Kind.WRITE : Request.Kind.READ, timeoutMs);
     this.batch = batch;
     this.items = items;
-    this.isAlone = isAlone;
-    batch.operations.add(this);
+    batch.add(this);
   }
 
   @Override
   void route(Routes routes) {
     Map<Link, Group> groups = new LinkedHashMap<>();
-    List<Batch.Item> unrouted = new ArrayList<>();
     for (Batch.Item item : items) {
-      item.hash = routes.hashOf(item.key, false);
-      operations.sharedReads.recall(item.hash, routes);
-      if (isWrite()) operations.openReads.readBeforeWrite(item.hash);
-      if (isWrite() && item.sequence == 0) item.sequence = operations.order.begin(item.hash);
-      else if (isWrite() && lastError != null && !operations.order.isLast(item.hash, item.sequence)) {
-        batch.failItem(item, lastError);
+      Place place = placeOf(item, routes.hashOf(item.key, false));
+      int bytes = ITEM_FIXED_BYTES + item.key.length + (isWrite() ? item.value.length : 0);
+      boolean isUsual = !place.isInDoubt && place.passed == Place.Passed.NO && place.line.lastInDoubt == null;
+      Link chosen = isUsual && bytes <= ITEMS_BYTES_MAX ? routes.pick(place.line.hash, skip()) : null;
+      Link to = chosen == null ? null : operations.order.admit(place, chosen);
+      if (to == null) {
+        // The frames so far may have an earlier call on this key.
+        if (!place.isFirst() && place.earlier.link != null) groups.forEach(this::send);
+        engine.dispatcher.dispatch(singleOut(item));
         continue;
       }
-      Link found = isWrite()
-          ? operations.order.bind(item.hash, routes, attempts)
-          : operations.order.linkForRead(item.hash, routes, attempts);
-      if (found == null) unrouted.add(item);
-      else gather(item, found, groups);
+      Group group = groups.computeIfAbsent(to, absent -> new Group());
+      if (!group.hasRoomFor(bytes)) send(to, group);
+      operations.order.depart(place, to, 0);
+      place.isInFrame = true;
+      group.items.add(item);
+      group.bytes += bytes;
     }
-    groups.forEach((to, group) -> send(to, group));
-    if (!unrouted.isEmpty()) operations.park(fork(unrouted, isAlone));
+    groups.forEach(this::send);
     operations.retire(this);
+  }
+
+  private Place placeOf(Batch.Item item, int hashOfKey) {
+    if (item.place != null && item.place.line != null) return item.place;
+    item.place = isWrite()
+        ? operations.enterWrite(item.key, hashOfKey, batch.consistency.level)
+        : operations.order.enter(Place.Kind.READ, hashOfKey);
+    return item.place;
   }
 
   /** Keys that were refused and may be tried again stay in this operation. */
@@ -72,118 +80,105 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     List<Batch.Item> again = new ArrayList<>();
     List<Batch.Item> alone = new ArrayList<>();
     MemDbException refusal = null;
-    List<Batch.Item> asked = items;
-    operations.unbind(this);
     for (int at = 0; at < answers.size(); at++) {
-      Batch.Item item = asked.get(at);
-      if (takenOut.contains(item)) continue;
+      Batch.Item item = items.get(at);
       MemDbException error = answers.get(at).error();
-      if (error == null) batch.succeedItem(item, answers.get(at).value());
-      else if (error.code() == ErrorCode.BATCH_TOO_LARGE && !isAlone) alone.add(item);
-      else if (!Retry.mayRepeat(kind, error)) batch.failItem(item, error);
-      else {
-        refusal = error;
+      if (error == null ? item.place.isEarly() : error.code() == ErrorCode.BATCH_TOO_LARGE) {
+        alone.add(item);
+      } else if (error == null) {
+        operations.endPlace(item.place, null);
+        batch.succeedItem(item, answers.get(at).value());
+      } else if (Retry.mayRepeat(this, error)) {
+        if (refusal == null || refusal.outcome() != Outcome.UNKNOWN) refusal = error;
         again.add(item);
+      } else {
+        fail(item, error);
       }
     }
     items = again;
-    if (!alone.isEmpty()) engine.dispatcher.dispatch(fork(alone, true));
+    sendSingly(alone);
     if (refusal == null) operations.retire(this);
     else engine.dispatcher.onRefused(this, from, refusal);
   }
 
   @Override
   boolean overcomes(MemDbException refusal) {
-    boolean isTooLarge = refusal.code() == ErrorCode.BATCH_TOO_LARGE || refusal.code() == ErrorCode.FRAME_TOO_LARGE;
-    if (isAlone || !isTooLarge) return false;
-    operations.unbind(this);
-    isAlone = true;
-    engine.dispatcher.dispatch(this);
+    if (refusal.code() != ErrorCode.BATCH_TOO_LARGE && refusal.code() != ErrorCode.FRAME_TOO_LARGE) return false;
+    if (isWrite()) onTried(refusal);
+    sendSingly(items);
+    operations.retire(this);
     return true;
   }
 
   @Override
   void report(MemDbException error) {
-    for (Batch.Item item : items) batch.failItem(item, error);
+    for (Batch.Item item : items) fail(item, error);
   }
 
   @Override
-  boolean hasWriteToItsKeys() {
-    return items.stream().anyMatch(item -> operations.order.hasWriteUnderWay(item.hash));
+  List<Place> places() {
+    return items.stream().map(item -> item.place).filter(Objects::nonNull).toList();
   }
 
+  /** No key of a frame is a repeat. */
   @Override
-  void leaveOrder() {
-    if (isWrite()) items.forEach(item -> operations.order.unbind(item.hash));
-    else items.forEach(item -> operations.sharedReads.leaveUsual(item.hash));
-    if (!isWrite() && !isAlone) operations.openReads.remove(this);
-    if (!takenOut.isEmpty()) items = items.stream().filter(item -> !takenOut.contains(item)).toList();
+  Terms termsOfWrite(long counter) {
+    return new Terms(counter + window, 0, Terms.NONE, 0);
   }
 
-  List<Batch.Item> items() {
-    return items;
+  private void fail(Batch.Item item, MemDbException given) {
+    MemDbException error = item.place != null && item.place.isInDoubt ? Failures.repeatFailed(given) : given;
+    operations.endPlace(item.place, error);
+    batch.failItem(item, error);
   }
 
-  /** Reads a key with a request of its own, on the same connection. This frame's answer for it will not count. */
-  void readAlone(Batch.Item item) {
-    takenOut.add(item);
-    send(link, List.of(item), true);
+  /** Sends these keys of an answered frame again, each by itself. */
+  private void sendSingly(List<Batch.Item> some) {
+    for (Batch.Item item : some) operations.order.comeBack(item.place);
+    for (Batch.Item item : some) engine.dispatcher.dispatch(singleOut(item));
   }
 
-  @Override
-  void onRetired() {
-    batch.operations.remove(this);
+  private Operation<?> singleOut(Batch.Item item) {
+    int level = batch.consistency.level;
+    return isWrite()
+        ? singleOut(item, KeyRequests.set(level, item.key, item.value, batch.expiry), done -> null)
+        : singleOut(item, KeyRequests.getBytes(level, item.key), (Optional<byte[]> value) -> value.orElse(null));
   }
 
-  private void gather(Batch.Item item, Link to, Map<Link, Group> groups) {
-    int bytes = ITEM_FIXED_BYTES + item.key.length + (isWrite() ? item.value.length : 0);
-    Group group = groups.get(to);
-    if (group != null && (isAlone || !group.hasRoomFor(bytes))) {
-      send(to, group);
-      group = null;
-    }
-    if (group == null) {
-      group = new Group();
-      groups.put(to, group);
-    }
-    group.items.add(item);
-    group.bytes += bytes;
+  private <T> Operation<T> singleOut(Batch.Item item, Request<T> alone, Function<T, byte[]> valueOf) {
+    Receiver<T> receiver = new Receiver<>() {
+      @Override
+      public void succeed(T answer) {
+        batch.succeedItem(item, valueOf.apply(answer));
+      }
+
+      @Override
+      public void fail(MemDbException error) {
+        batch.failItem(item, error);
+      }
+    };
+    SingleOperation<T> single = new SingleOperation<>(engine, alone, timeoutMs, receiver, false);
+    single.place = item.place;
+    single.continueFrom(this);
+    batch.add(single);
+    return single;
   }
 
   private void send(Link to, Group group) {
-    send(to, group.items, isAlone || group.bytes > ITEMS_BYTES_MAX);
-  }
-
-  private void send(Link to, List<Batch.Item> some, boolean goAlone) {
-    BatchOperation part = fork(some, goAlone);
-    part.request = part.encode();
-    if (isWrite()) operations.sharedReads.noteWrite(batch.consistency.level);
-    else some.forEach(item -> operations.sharedReads.enterUsual(item.hash));
-    if (!isWrite() && !goAlone) operations.openReads.add(part);
-    operations.sendOrQueue(part, to);
+    if (group.items.isEmpty()) return;
+    BatchOperation frame = new BatchOperation(batch, timeoutMs, group.items);
+    frame.continueFrom(this);
+    frame.hash = group.items.get(0).place.line.hash;
+    frame.request = frame.encode();
+    group.items = new ArrayList<>();
+    group.bytes = 0;
+    operations.sendOrQueue(frame, to);
   }
 
   private Request<List<BatchRequests.Answer>> encode() {
     int level = batch.consistency.level;
-    if (isAlone) {
-      Batch.Item item = items.get(0);
-      return isWrite()
-          ? BatchRequests.setAlone(level, item.key, item.value, batch.expiry)
-          : BatchRequests.getAlone(level, item.key);
-    }
     List<byte[]> keys = items.stream().map(item -> item.key).toList();
     if (!isWrite()) return BatchRequests.getMany(level, keys);
     return BatchRequests.setMany(level, keys, items.stream().map(item -> item.value).toList(), batch.expiry);
-  }
-
-  /** A new operation for some keys, with this one's deadline and earlier attempts. */
-  private BatchOperation fork(List<Batch.Item> some, boolean goAlone) {
-    BatchOperation fork = new BatchOperation(batch, timeoutMs, some, goAlone);
-    fork.deadlineMs = deadlineMs;
-    fork.attempts = attempts;
-    fork.leftLink = leftLink;
-    fork.lastError = lastError;
-    fork.follow();
-    return fork;
   }
 }

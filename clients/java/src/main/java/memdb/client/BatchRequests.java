@@ -2,7 +2,6 @@ package memdb.client;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
 
 /** Encodes getMany and setMany, and decodes their replies. */
 final class BatchRequests {
@@ -29,21 +28,6 @@ final class BatchRequests {
       body.u16(keys.get(at).length).u16(0).u32(values.get(at).length).bytes(keys.get(at)).bytes(values.get(at));
     }
     return new Request<>(Wire.SET_MANY, Request.Kind.WRITE, body.finish(), null, frame -> answers(frame, keys.size()));
-  }
-
-  /** One key of a batch as a plain get, whose reply can hold the longest value. */
-  static Request<List<Answer>> getAlone(int level, byte[] key) {
-    return alone(KeyRequests.getBytes(level, key), value -> new Answer(value.orElse(null), null));
-  }
-
-  /** One key of a batch as a plain set, which may carry the longest value that the node allows. */
-  static Request<List<Answer>> setAlone(int level, byte[] key, byte[] value, Expiry expiry) {
-    return alone(KeyRequests.set(level, key, value, expiry), done -> NOTHING);
-  }
-
-  private static <T> Request<List<Answer>> alone(Request<T> plain, Function<T, Answer> answer) {
-    return new Request<>(plain.opcode(), plain.kind(), plain.body(), null,
-        plain.reader().andThen(answer).andThen(List::of));
   }
 
   private static List<Answer> answers(Frame frame, int asked) {

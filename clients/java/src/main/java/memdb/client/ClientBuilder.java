@@ -17,6 +17,8 @@ public final class ClientBuilder {
   private long token;
   private int maxInFlight = 4096;
   private int maxQueued = 262_144;
+  private boolean repeatWrites = true;
+  private long silentAfterMs = 60;
   private SSLContext sslContext;
   private String serverName;
   private ClusterListener listener;
@@ -90,6 +92,26 @@ public final class ClientBuilder {
     return this;
   }
 
+  /**
+   * Whether a plain write is sent again when its node is lost, as it is by default. Such a write can take effect twice
+   * while its call is under way. With false it fails with {@link Outcome#UNKNOWN} instead.
+   */
+  public ClientBuilder repeatWrites(boolean repeats) {
+    repeatWrites = repeats;
+    return this;
+  }
+
+  /**
+   * After how long the client leaves a node that owes an answer and says nothing, from 6 ms to a minute. The default is
+   * 60 ms. Raise it for machines that pause.
+   */
+  public ClientBuilder silentAfter(Duration silence) {
+    long ms = Arguments.timeoutMs("silentAfter", silence);
+    if (ms < 6 || ms > 60_000) throw Failures.badArgument("silentAfter must be from 6 ms to a minute.");
+    silentAfterMs = ms;
+    return this;
+  }
+
   /** Connections use TLS with the trust store of this context. The name in a certificate is still checked. */
   public ClientBuilder tls(SSLContext context) {
     sslContext = Arguments.given("SSLContext", context);
@@ -130,6 +152,6 @@ public final class ClientBuilder {
     Tls tls = isTls ? new Tls(sslContext == null ? url.caFile : null, sslContext, serverName) : null;
     return new Engine(new Settings(
         url.seeds, url.keyId, url.secret, tls, timeoutMs, connectTimeoutMs, consistency, zone, token, maxInFlight,
-        maxQueued, listener, new KeyPrefix(Arguments.bytes(keyPrefix)), nanoseconds));
+        maxQueued, listener, new KeyPrefix(Arguments.bytes(keyPrefix)), repeatWrites, silentAfterMs, nanoseconds));
   }
 }

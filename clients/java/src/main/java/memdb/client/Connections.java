@@ -211,7 +211,7 @@ final class Connections implements Link.Owner {
     if (known == null && earlier != null) {
       engine.session.era++;
       engine.session.answered = new AnsweredIds();
-      engine.dispatcher.operations.order.forget();
+      engine.dispatcher.onReset();
       engine.callbacks.tell(listener -> listener.onReset(earlier.clusterId(), topology.clusterId()));
     }
     Map<Integer, Dialer> former = new HashMap<>(nodes);
@@ -236,6 +236,8 @@ final class Connections implements Link.Owner {
     }
     if (earlier == null) settleTimer.after(SETTLE_MS);
     seatGuests();
+    // Those that have waited for routes take their places before any later call does.
+    if (known == null) engine.dispatcher.unpark();
     freshOrMoved.forEach(Dialer::dial);
     // Another node may have taken the address of one that is gone.
     if (known == null || topology.epoch() > known.topology.epoch()) nodeAt.values().retainAll(nodes.keySet());

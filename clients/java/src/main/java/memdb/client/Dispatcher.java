@@ -1,21 +1,29 @@
 package memdb.client;
 
+import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.function.Function;
 
 /**
  * Decides what happens to an operation between its start and its end: whether it is tried again after a failure, and
- * when it is given up. The rule that nothing here may break: <b>a plain write that was sent is never sent again, unless
- * it was answered not-applied</b>. A late first attempt could replace a newer write of another client.
+ * when it is given up. The rule that nothing here may break: <b>a plain write is sent again only above the bounds of
+ * its earlier attempts, whose answers no longer count</b> (docs/design/quorum.md#repeats). Otherwise a late first
+ * attempt could hide a newer write of another client.
  */
 final class Dispatcher {
+  private static final Comparator<Operation<?>> IN_CALL_ORDER = Comparator.comparingLong(operation -> operation.number);
+
   final Operations operations;
+  final SilenceWatch silence;
   /** Null until the first topology of the cluster has come. */
   Routes routes;
   private final Engine engine;
 
   Dispatcher(Engine engine) {
     this.engine = engine;
-    operations = new Operations(engine.loop, engine.settings.maxQueued());
+    operations = new Operations(engine);
+    silence = new SilenceWatch(engine);
   }
 
   void start(Operation<?> operation) {
@@ -33,14 +41,37 @@ final class Dispatcher {
   }
 
   void dispatch(Operation<?> operation) {
-    if (routes == null) operations.park(operation);
-    else if (operation.era == Operation.ANY_ERA || operation.era == engine.session.era) operation.route(routes);
-    else operations.fail(operation, Failures.reset());
+    if (routes == null) {
+      operations.park(operation);
+    } else if (operation.era != Operation.ANY_ERA && operation.era != engine.session.era) {
+      operations.fail(operation, Failures.reset());
+    } else {
+      if (operation.isWrite() && operation.window == 0 && routes.takesTerms && engine.settings.repeatWrites()) {
+        operation.window = Terms.WINDOW;
+      }
+      operation.route(routes);
+    }
   }
 
-  /** Routes the parked operations, now that a connection takes requests. */
+  /** Routes the parked operations, now that there are routes, or a connection takes requests. */
   void unpark() {
-    operations.takeAll(operations.parked).forEach(this::dispatch);
+    List<Operation<?>> parked = operations.takeAll(operations.parked);
+    parked.sort(IN_CALL_ORDER);
+    parked.forEach(this::dispatch);
+  }
+
+  /** The turn of an operation that has waited for earlier calls may have come. */
+  void onTurn(Operation<?> operation) {
+    operations.leaveQueue(operation);
+    start(operation);
+  }
+
+  /** The cluster has restarted without its data. The calls that wait for others queue anew. */
+  void onReset() {
+    for (Operation<?> operation : operations.order.clear()) {
+      operations.leaveQueue(operation);
+      operations.park(operation);
+    }
   }
 
   /** Ends the operations that wait for a connection, once the nodes have refused the access key. */
@@ -50,6 +81,7 @@ final class Dispatcher {
   }
 
   void abort(Operation<?> operation) {
+    if (operation.isRetired) return;
     boolean isSent = operation.state == Operation.State.SENT;
     if (isSent) operation.link.abandon(operation);
     operations.fail(operation, Failures.aborted(operation.kind, isSent));
@@ -57,16 +89,52 @@ final class Dispatcher {
 
   /** {@code sent} are the operations that awaited replies on the link. Those in its queue were never sent. */
   void onConnectionLost(Link link, List<Operation<?>> sent, MemDbException error) {
-    List<Operation<?>> unsent = operations.takeAll(link.queue);
-    // All are unbound first: a write that is routed again must not follow one that is still bound to this connection.
-    unsent.forEach(operations::unbind);
-    sent.forEach(operations::unbind);
-    for (Operation<?> operation : sent) {
-      MemDbException lost = Failures.lostRequest(operation.kind, error);
-      if (Retry.mayMove(operation.kind)) retry(operation, lost, 0);
-      else operations.fail(operation, lost);
+    silence.forget(link);
+    takeBack(sent, operations.takeAll(link.queue), operation -> Failures.lostRequest(operation.kind, error));
+  }
+
+  /** Takes back from a node that is to be avoided what another node can do. Its connection stays open. */
+  void leave(Link avoided) {
+    if (!avoided.isAvoided() || routes == null) return;
+    List<Operation<?>> sent = new ArrayList<>();
+    for (Operation<?> operation : avoided.awaited()) {
+      if (operation.isRetired || !hasOtherNode(operation) || Retry.isTooLate(operation, engine.loop.nowMs())) continue;
+      if (operation.caller != null) operation.caller.onNodeLeft();
+      else if (operation.isRepeatable()) sent.add(operation);
+      else operation.places().forEach(operations.order::strand);
     }
-    unsent.forEach(this::dispatch);
+    List<Operation<?>> unsent = avoided.queue.filter(this::hasOtherNode);
+    unsent.forEach(operations::leaveQueue);
+    sent.forEach(avoided::abandon);
+    takeBack(sent, unsent, operation -> Failures.silent(avoided.address, operation.kind));
+  }
+
+  private boolean hasOtherNode(Operation<?> operation) {
+    if (operation.kind == Request.Kind.OWN) return false;
+    Request.Target target = operation.request.target();
+    Link other = target == null || target.name() != null ? routes.pick(operation.hash, 0) : routes.find(target, 1);
+    return other != null && !other.isAvoided();
+  }
+
+  /** Sends again or fails the operations that have left a connection. {@code sent} have no answer. */
+  private void takeBack(
+      List<Operation<?>> sent, List<Operation<?>> unsent, Function<Operation<?>, MemDbException> errorOf) {
+    List<Operation<?>> all = new ArrayList<>(sent);
+    all.addAll(unsent);
+    all.sort(IN_CALL_ORDER);
+    // First all come back, so that none follows another to that connection, and each knows which are in doubt.
+    all.forEach(operations::unbind);
+    for (Operation<?> operation : sent) {
+      if (operation.window != 0) operations.giveUp(operation);
+    }
+    for (Operation<?> operation : sent) {
+      if (!operation.isRepeatable()) operations.fail(operation, errorOf.apply(operation));
+    }
+    for (Operation<?> operation : all) {
+      if (operation.isRetired) continue;
+      if (operation.state == Operation.State.SENT) retry(operation, errorOf.apply(operation), 0);
+      else dispatch(operation);
+    }
   }
 
   void onRefused(Operation<?> operation, Link link, MemDbException refusal) {
@@ -81,7 +149,16 @@ final class Dispatcher {
     if (code == ErrorCode.UNAVAILABLE) link.isUnavailable = true;
     if (code == ErrorCode.SHUTTING_DOWN) link.drain();
     if (code == ErrorCode.WRONG_EPOCH || code == ErrorCode.NOT_REPLICA) engine.connections.refresh(link);
-    double delayMs = Retry.delayMs(operation.kind, operation.attempts, error, routes == null ? 1 : routes.replicas);
+    boolean isBounded = operation.window != 0 && Retry.mayRepeat(operation, error);
+    if (isBounded && error.outcome() == Outcome.UNKNOWN) operations.giveUp(operation);
+    // Another repeat, or a node's restart, has raised the clocks. The reply has shown how far.
+    if (isBounded && code == ErrorCode.CLOCK_AHEAD && engine.session.counter >= operation.terms.bound()) {
+      operation.window = Math.min(2 * operation.window, Terms.WINDOW_MAX);
+      operation.stays++;
+      retry(operation, error, 0);
+      return;
+    }
+    double delayMs = Retry.delayMs(operation, error, routes == null ? 1 : routes.replicas);
     if (delayMs == Retry.NEVER) operations.fail(operation, error);
     else retry(operation, error, delayMs);
   }
@@ -93,10 +170,12 @@ final class Dispatcher {
     else if (operation.list == operations.parked && engine.connections.isKeyRefused()) failParked();
     else {
       operation.follow();
+      if (operation.waitsAt != null && operation.isPlainAdd()) operations.order.letPass(operation.waitsAt);
       if (operation.link != null) leaveIfSilent(operation, operation.link);
     }
   }
 
+  /** Finds a silent node also below cluster format 8, and one that has spoken since the request was sent. */
   private void leaveIfSilent(Operation<?> operation, Link link) {
     boolean isQueued = operation.state == Operation.State.QUEUED;
     // These expect no prompt reply of their own, so pings and other requests show whether the node is silent.
@@ -106,6 +185,9 @@ final class Dispatcher {
     boolean isSilent = goesByOthers ? link.isSilent : link.chunks == operation.heardAt;
     if (!isSilent && !isStuck) return;
     link.isSilent = true;
+    if (!isQueued && !operation.isRepeatable() && operation.caller == null) {
+      operation.places().forEach(operations.order::strand);
+    }
     if (!Retry.mayMove(operation.kind)) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
     if (!goesByOthers && !isStuck && operation.leftLink != null && !operation.leftLink.isSilent) return;
@@ -114,7 +196,7 @@ final class Dispatcher {
     if (isQueued) operations.leaveQueue(operation);
     else link.abandon(operation);
     if (!goesByOthers && operation.leftLink == null) operation.leftLink = link;
-    retry(operation, Failures.silent(link.address), 0);
+    retry(operation, Failures.silent(link.address, operation.kind), 0);
   }
 
   /**
@@ -122,23 +204,22 @@ final class Dispatcher {
    * that, or the read may just be slow. It does not pass a write to its key.
    */
   private static boolean isLastChance(Operation<?> operation) {
-    return Retry.mayMove(operation.kind) && operation.isAtLastCheck() && !operation.hasWriteToItsKeys();
+    return Retry.mayMove(operation.kind) && operation.isAtLastCheck()
+        && operation.places().stream().noneMatch(Place::isEarly);
   }
 
   private void retry(Operation<?> operation, MemDbException error, double delayMs) {
     operations.unbind(operation);
-    operation.lastError = error;
+    operation.onTried(error);
     operation.attempts++;
     if (Retry.isTooLate(operation, engine.loop.nowMs() + delayMs)) {
       operations.fail(operation, Failures.gaveUp(error, operation.attempts, operation.timeoutMs));
       return;
     }
     engine.counts.retries++;
+    operation.state = Operation.State.BACKING_OFF;
     if (delayMs == 0) start(operation);
-    else {
-      operation.state = Operation.State.BACKING_OFF;
-      operation.timer.after(delayMs);
-    }
+    else operation.timer.after(delayMs);
   }
 
   private void expire(Operation<?> operation) {
@@ -153,6 +234,8 @@ final class Dispatcher {
       error = Failures.gaveUp(operation.lastError, operation.attempts, operation.timeoutMs);
     } else if (operation.list == operations.parked) {
       error = Failures.unreachable(operation.timeoutMs, engine.connections.lastError());
+    } else if (operation.state == Operation.State.WAITING) {
+      error = Failures.behindEarlierCall(operation.timeoutMs);
     } else {
       error = Failures.timeout(operation.kind, isSent, operation.timeoutMs, link == null ? null : link.node());
     }

@@ -60,7 +60,25 @@ final class Failures {
     return interrupted(lost.code(), lost.getMessage(), kind, true, lost.node().orElse(null), lost.getCause());
   }
 
-  /** Every attempt was refused until the deadline, so nothing was applied. */
+  static MemDbException behindEarlierCall(long timeoutMs) {
+    String what = "An earlier call on its key did not end within " + timeoutMs + " ms. ";
+    return at(null, ErrorCode.TIMEOUT, what + NO_EFFECT, null);
+  }
+
+  /** The failure of a repeat says nothing about the attempts before it. */
+  static MemDbException repeatFailed(MemDbException error) {
+    if (error.outcome() == Outcome.UNKNOWN) return error;
+    String message = withoutOutcome(error) + " An earlier attempt may have been applied: read the key to find out.";
+    return new MemDbException(
+        error.code(), message, Outcome.UNKNOWN, error.isRetryable(), error.node().orElse(null), error.getCause());
+  }
+
+  /** The message of an error, up to what it says of its outcome. */
+  static String withoutOutcome(MemDbException error) {
+    return error.getMessage().replaceFirst("(?is)[;:,.] [^;:,.]*(applied|no effect|nothing was|try again).*", ".");
+  }
+
+  /** The time has run out between attempts. See {@link #repeatFailed} for a write that may have been applied. */
   static MemDbException gaveUp(MemDbException last, int attempts, long timeoutMs) {
     String tries = attempts <= 1 ? "once" : attempts + " times";
     String message = last.getMessage() + " (tried " + tries + " within " + timeoutMs + " ms)";
@@ -108,8 +126,9 @@ final class Failures {
     return new MemDbException(ErrorCode.CONNECTION_LOST, message, Outcome.NOT_APPLIED, false, null, null);
   }
 
-  static MemDbException silent(Address address) {
-    return at(address, ErrorCode.TIMEOUT, "The node at " + address + " has gone silent.", null);
+  static MemDbException silent(Address address, Request.Kind kind) {
+    String what = "The node at " + address + " has gone silent.";
+    return interrupted(ErrorCode.TIMEOUT, what, kind, true, address.toString(), null);
   }
 
   static MemDbException olderNode(String node, MemDbException refusal) {

@@ -72,7 +72,7 @@ final class Heartbeat {
   }
 
   private void examine(Link link, Pulse pulse) {
-    link.isUnavailable = false;
+    if (link.isUnavailable) engine.dispatcher.silence.reconsider(link);
     long pushedBytes = link.pushedBytes();
     // A node that receives a long value over a slow link cannot answer what was sent after it yet.
     boolean isTaking = pulse.pushedBytes != 0 && pushedBytes > pulse.pushedBytes;

@@ -42,6 +42,7 @@ final class Link {
   final OperationList queue = new OperationList();
   final SendWindow window = new SendWindow();
   final Heartbeat.Pulse pulse = new Heartbeat.Pulse();
+  final SilenceWatch.Pulse silence = new SilenceWatch.Pulse();
   Owner owner;
   /** Null until the connection is ready. */
   Handshake.Peer peer;
@@ -49,11 +50,13 @@ final class Link {
   long chunks;
   /** The node said nothing while an answer was due. The next bytes clear this. */
   boolean isSilent;
-  /** Whether the node has found no quorum since the last heartbeat. Other replicas are tried first. */
+  /** Whether the node has lately said that it cannot serve. Other replicas are tried first. */
   boolean isUnavailable;
   /** Requests wait for the answer to a ping, since the connection may have ended while the program stood. */
   boolean isInDoubt;
   double readyAtMs;
+  /** The shortest round trip that was seen, of the handshake or a probe. */
+  double roundTripMs;
 
   private final Engine engine;
   private final Transport transport;
@@ -92,6 +95,10 @@ final class Link {
     return state == State.READY;
   }
 
+  boolean isAvoided() {
+    return isSilent || isUnavailable;
+  }
+
   /** The number of the node, or its address before that is known; for errors. */
   String node() {
     return peer == null || peer.number() == 0 ? address.toString() : Integer.toString(peer.number());
@@ -114,7 +121,35 @@ final class Link {
 
   /** Whether a request awaits its reply that could not be sent again. */
   boolean hasOpenWrite() {
-    return owed.values().stream().anyMatch(reply -> reply.operation != null && reply.operation.kind.acts());
+    return awaited().stream().anyMatch(operation -> operation.kind.acts() && operation.window == 0);
+  }
+
+  boolean hasLongPoll() {
+    return held != 0;
+  }
+
+  /** The operations that await their replies, in the order of sending. */
+  List<Operation<?>> awaited() {
+    List<Operation<?>> operations = new ArrayList<>();
+    for (Owed reply : owed.values()) {
+      if (reply.operation != null) operations.add(reply.operation);
+    }
+    return operations;
+  }
+
+  /** When the oldest request of a call was sent that expects a prompt reply; infinite if there is none. */
+  double oldestSentAtMs() {
+    if (inFlight == held) return Double.POSITIVE_INFINITY;
+    for (Owed reply : owed.values()) {
+      Request.Kind kind = reply.operation == null ? Request.Kind.OWN : reply.operation.kind;
+      if (kind != Request.Kind.OWN && kind != Request.Kind.HELD) return reply.operation.sentAtMs;
+    }
+    return Double.POSITIVE_INFINITY;
+  }
+
+  /** The length of the longest request that awaits its reply. */
+  int longestBytes() {
+    return awaited().stream().mapToInt(operation -> operation.sentBytes).max().orElse(0);
   }
 
   long pushedBytes() {
@@ -140,18 +175,20 @@ final class Link {
     long deadlineMs = Math.max(1, Math.round(operation.deadlineMs - engine.loop.nowMs()));
     Session session = engine.session;
     byte[] body = request.bodyFor(peer.features());
-    transport.send(
-        new OutgoingFrame(request.opcode(), 0, lastCorrelation, deadlineMs, session.counter, session.epoch, body));
+    operation.sentAtMs = engine.loop.nowMs();
+    operation.sentAtCounter = session.counter;
+    operation.sentBytes = bytes;
+    if (operation.window != 0) operation.terms = operation.termsOfWrite(session.counter);
+    transport.send(new OutgoingFrame(
+        request.opcode(), 0, lastCorrelation, deadlineMs, session.counter, session.epoch, body, operation.terms));
+    boolean takesProbes = engine.dispatcher.routes != null && engine.dispatcher.routes.takesTerms;
+    if (takesProbes && operation.kind != Request.Kind.OWN) engine.dispatcher.silence.watch(this);
   }
 
   /** Shrinks the window after an overloaded refusal. If no other request is in flight, sending also pauses. */
   void onOverloaded() {
     window.onOverloaded(inFlight - held);
     if (inFlight == held && !restTimer.isSet()) restTimer.after(Retry.backoffMs(refusals++));
-  }
-
-  boolean owesManyAbandoned() {
-    return owed.size() - inFlight >= ABANDONED_MAX / 32;
   }
 
   /** The caller does not wait for the reply any more. */
@@ -187,10 +224,7 @@ final class Link {
       owner.onClosed(this, goodbye == null ? error : goodbye);
     });
     owner.onDraining(this);
-    List<Operation<?>> sent = new ArrayList<>();
-    for (Owed reply : owed.values()) {
-      if (reply.operation != null) sent.add(reply.operation);
-    }
+    List<Operation<?>> sent = awaited();
     owed.clear();
     engine.dispatcher.onConnectionLost(this, sent, error);
   }
@@ -273,6 +307,7 @@ final class Link {
       engine.dispatcher.onRefused(operation, this, refusal);
     } else {
       int bytes = Wire.HEADER_BYTES + frame.body().remaining();
+      operation.beforeAnswer(frame);
       T answer = operation.request.reader().apply(frame);
       settle(frame, reply);
       refusals = 0;

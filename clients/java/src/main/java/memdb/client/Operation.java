@@ -1,8 +1,17 @@
 package memdb.client;
 
+import java.util.List;
+
 /** One operation between its start and its end. The dispatcher moves it; a subclass knows its keys and its caller. */
 abstract class Operation<T> {
-  enum State { NEW, QUEUED, SENT, BACKING_OFF }
+  /** One is WAITING for earlier calls on its key, or for the later write that it ends with. */
+  enum State { NEW, QUEUED, SENT, BACKING_OFF, WAITING }
+
+  /**
+   * Of an attempt of a serial call. Only the MAIN one keeps the call's place, and a HEDGE goes beside it. One that was
+   * LEFT at a silent node is not sent again.
+   */
+  enum Role { MAIN, HEDGE, LEFT }
 
   /**
    * A node that said nothing for this long after a request, or for a quarter of the request's time, counts as silent.
@@ -16,15 +25,32 @@ abstract class Operation<T> {
   final Operations operations;
   final Request.Kind kind;
   final long timeoutMs;
+  /** Grows in the order of the calls. */
+  final long number;
   /** Fires at the deadline, at the end of a back-off, and when the node may have gone silent. */
   final Loop.Timer timer;
   /** For a batch, null until its keys have a connection. */
   Request<T> request;
   State state = State.NEW;
+  boolean isRetired;
+  /** Of its key, or of the first key of a batch. */
+  int hash;
+  /** The serial call of which it is an attempt, if any. */
+  SerialCall<?> caller;
+  Role role = Role.MAIN;
+  /** The place at which it waits for its turn, if it does. */
+  Place waitsAt;
+  /** Of a plain write: how far an attempt's bound lies above the session's counter; 0 if it is never repeated. */
+  long window;
+  /** The terms, the time, the session's counter and the bytes of the attempt that was last sent. */
+  Terms terms = Terms.EMPTY;
+  double sentAtMs;
+  long sentAtCounter;
+  int sentBytes;
   double deadlineMs;
   /** Unless it is ANY_ERA, the operation fails unsent once the session is in another era. */
   int era = ANY_ERA;
-  /** It is sent at once, however many operations wait for room on its connection. */
+  /** It is sent at once, however many operations wait for room on its connection, or for their turn. */
   boolean isUrgent;
   /** The connection that it was sent on, or waits for. */
   Link link;
@@ -33,8 +59,9 @@ abstract class Operation<T> {
   long heardAt;
   /** That number when the operation last checked its node; -1 before its first check on this connection. */
   long heardAtCheck = -1;
-  /** Failed attempts so far; also which replica of the preference list comes next. */
+  /** Failed attempts so far, and those among them that do not move the next one on in the preference list. */
   int attempts;
+  int stays;
   /** The connection that it has first left because of its silence. */
   Link leftLink;
   MemDbException lastError;
@@ -47,6 +74,7 @@ abstract class Operation<T> {
     this.kind = kind;
     this.timeoutMs = timeoutMs;
     operations = engine.dispatcher.operations;
+    number = ++operations.begun;
     timer = engine.loop.timer(() -> engine.dispatcher.onDue(this));
     deadlineMs = engine.loop.nowMs() + timeoutMs;
   }
@@ -54,28 +82,60 @@ abstract class Operation<T> {
   /** Finds a connection, and is sent or queued there. Parks itself while there is none. */
   abstract void route(Routes routes);
 
-  /** Called with a successful reply. */
+  /** Called with a successful reply before its body is read. Throws MalformedException. */
+  void beforeAnswer(Frame reply) {}
+
+  /** Called with what such a reply says. */
   abstract void onAnswer(T answer, Link from);
 
   /** Reports the failure to the caller. The operation is retired already. */
   abstract void report(MemDbException error);
 
-  /** It leaves its connection, so that later writes to its keys need not heed it there. */
-  abstract void leaveOrder();
+  /** Of the frame of a batch, those of its keys. */
+  abstract List<Place> places();
 
-  /** Whether a plain write to one of its keys is unfinished. */
-  abstract boolean hasWriteToItsKeys();
+  /** The terms of a plain write that is sent now, with this counter of the session. */
+  abstract Terms termsOfWrite(long counter);
 
   /** Whether the operation handles this refusal itself, instead of the dispatcher. */
   boolean overcomes(MemDbException refusal) {
     return false;
   }
 
-  /** The operation has ended, or others have taken its work over. */
-  void onRetired() {}
-
   final boolean isWrite() {
     return kind == Request.Kind.WRITE;
+  }
+
+  final boolean isPlainAdd() {
+    return kind == Request.Kind.ADD && request.opcode() != Wire.COUNTER_DELETE;
+  }
+
+  /** Whether it may be sent again although an attempt has had no answer. A serial call does that itself. */
+  final boolean isRepeatable() {
+    return Retry.mayMove(kind) || window != 0;
+  }
+
+  /** The index in the preference list of the replica to try next. */
+  final int skip() {
+    return Math.max(0, attempts - stays);
+  }
+
+  /** Notes why an attempt has failed. A plain write is never tried again after a reset, which has lost its order. */
+  final void onTried(MemDbException error) {
+    lastError = error;
+    if (isWrite() && era == ANY_ERA) era = engine.session.era;
+  }
+
+  /** Takes over some keys of a batch, with its deadline and its earlier attempts. */
+  final void continueFrom(Operation<?> frame) {
+    deadlineMs = frame.deadlineMs;
+    era = frame.era;
+    window = frame.window;
+    attempts = frame.attempts;
+    stays = frame.stays;
+    leftLink = frame.leftLink;
+    lastError = frame.lastError;
+    follow();
   }
 
   /** Sets the timer to the deadline, or to when the node would count as silent. */

@@ -1,5 +1,9 @@
 package memdb.client;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
 /** An intrusive linked queue, so that an operation that times out is removed from the middle in constant time. */
 final class OperationList {
   private Operation<?> first;
@@ -13,6 +17,14 @@ final class OperationList {
   /** Null when the queue is empty. */
   Operation<?> first() {
     return first;
+  }
+
+  List<Operation<?>> filter(Predicate<Operation<?>> matches) {
+    List<Operation<?>> found = new ArrayList<>();
+    for (Operation<?> operation = first; operation != null; operation = operation.next) {
+      if (matches.test(operation)) found.add(operation);
+    }
+    return found;
   }
 
   void addFirst(Operation<?> operation) {

@@ -7,24 +7,103 @@ import java.util.List;
 final class Operations {
   /** Delay before an operation is refused because the queue is too long. */
   private static final int TURNED_AWAY_MS = 4;
+  /** A plain add waits no longer than this for reads and serial adds, since those may be waiting for a majority. */
+  private static final int PLAIN_ADD_WAIT_MS_MAX = 100;
 
-  final WriteOrder order = new WriteOrder();
-  final OpenReads openReads = new OpenReads();
+  final CallOrder order;
   final SharedReads sharedReads = new SharedReads();
   /** Operations that wait until a node is connected. */
   final OperationList parked = new OperationList();
+  /** How many operations there have been. */
+  long begun;
   private final Loop loop;
   private final int maxQueued;
   private int queued;
 
-  Operations(Loop loop, int maxQueued) {
-    this.loop = loop;
-    this.maxQueued = maxQueued;
+  Operations(Engine engine) {
+    loop = engine.loop;
+    maxQueued = engine.settings.maxQueued();
+    order = new CallOrder(engine);
   }
 
-  /** Operations that wait for a connection, or for capacity on one. */
+  /** Operations that wait for a connection, for capacity on one, or for earlier calls. */
   int queued() {
     return queued;
+  }
+
+  Place enterWrite(byte[] key, int hash, int level) {
+    Place place = order.enter(Place.Kind.WRITE, hash);
+    place.key = key;
+    place.level = level;
+    sharedReads.noteWrite(level);
+    return place;
+  }
+
+  /** Sends an operation if its turn has come, or lets it wait. Alone it would take {@code chosen}. Both may be null. */
+  void sendInTurn(Operation<?> operation, Place place, Link chosen) {
+    if (chosen == null) {
+      park(operation);
+      return;
+    }
+    Link link = place == null ? chosen : order.admit(place, chosen);
+    if (link != null) {
+      if (place != null) order.depart(place, link, operation.caller == null ? 0 : operation.caller.sequence);
+      sendOrQueue(operation, link);
+    } else if (place.passesStranded()) {
+      order.end(place, CallOrder.Effect.NONE);
+      sendOrQueue(operation, chosen);
+    } else {
+      awaitTurn(operation, place);
+    }
+  }
+
+  private void awaitTurn(Operation<?> operation, Place place) {
+    // One that has waited or was sent before has been counted in once.
+    if (operation.state == Operation.State.NEW && queued >= maxQueued) {
+      fail(operation, Failures.queueFull(maxQueued));
+      return;
+    }
+    operation.state = Operation.State.WAITING;
+    operation.waitsAt = place;
+    place.waiting = operation;
+    queued++;
+    double passesAtMs = operation.deadlineMs - operation.timeoutMs + PLAIN_ADD_WAIT_MS_MAX;
+    if (!operation.isPlainAdd() || loop.nowMs() >= passesAtMs) return;
+    operation.timer.at(Math.min(operation.deadlineMs, passesAtMs));
+  }
+
+  /** Lets a plain write end with a later one to its key, whose next attempt goes above the bounds of both. */
+  void endWith(Operation<?> write, Place place, Place later) {
+    order.end(place, CallOrder.Effect.NONE);
+    write.state = Operation.State.WAITING;
+    later.floor = Math.max(later.floor, place.floor);
+    later.since = Math.min(later.since, place.since);
+    if (later.overwritten == null) later.overwritten = new ArrayList<>();
+    if (place.overwritten != null) later.overwritten.addAll(place.overwritten);
+    later.overwritten.add(write);
+    place.overwritten = null;
+  }
+
+  /** Notes that the last attempt of a plain write may have been applied. The next goes above its bound. */
+  void giveUp(Operation<?> write) {
+    for (Place place : write.places()) {
+      order.doubt(place);
+      place.floor = Math.max(place.floor, write.terms.bound());
+      long below = Math.max(write.sentAtCounter, place.line == null ? 0 : place.line.acknowledgedCounter);
+      place.since = Math.min(place.since, below);
+    }
+  }
+
+  /** Takes a call out of its line, and ends the earlier writes that end with it. Both arguments may be null. */
+  void endPlace(Place place, MemDbException error) {
+    if (place == null) return;
+    order.end(place, CallOrder.Effect.of(error));
+    if (place.overwritten == null) return;
+    for (Operation<?> write : place.overwritten) {
+      if (write.isRetired) continue;
+      if (error == null) ((SingleOperation<?>) write).succeed(null);
+      else fail(write, write.lastError);
+    }
   }
 
   void sendOrQueue(Operation<?> operation, Link link) {
@@ -41,6 +120,8 @@ final class Operations {
       leaveQueue(operation);
       if (endLateRetry(operation)) continue;
       link.window.onBegun(loop.nowMs());
+      // Its node can be silent only from now on.
+      operation.follow();
       link.send(operation);
     }
   }
@@ -63,8 +144,10 @@ final class Operations {
   }
 
   void leaveQueue(Operation<?> operation) {
-    if (operation.list == null) return;
-    operation.list.remove(operation);
+    if (operation.list == null && operation.waitsAt == null) return;
+    if (operation.list != null) operation.list.remove(operation);
+    else operation.waitsAt.waiting = null;
+    operation.waitsAt = null;
     queued--;
   }
 
@@ -73,10 +156,12 @@ final class Operations {
     if (operation.link == null) return;
     operation.link = null;
     operation.heardAtCheck = -1;
-    operation.leaveOrder();
+    operation.places().forEach(order::comeBack);
   }
 
+  /** Does nothing if the operation has ended already, as a write does with the later one that stood for it. */
   void fail(Operation<?> operation, MemDbException error) {
+    if (operation.isRetired) return;
     retire(operation);
     operation.report(error);
   }
@@ -84,9 +169,9 @@ final class Operations {
   /** The end of an operation: it was answered, or other operations took its work over. */
   void retire(Operation<?> operation) {
     leaveQueue(operation);
-    unbind(operation);
+    operation.link = null;
+    operation.isRetired = true;
     operation.timer.stop();
-    operation.onRetired();
   }
 
   /** Fails a refused write with its refusal if a queue or a late timer has held it too long. Returns whether it did. */
@@ -105,12 +190,12 @@ final class Operations {
     if (waiting == 0) link.window.onQueue();
     boolean isCrowded = link.window.waitMs(waiting) > operation.timeoutMs / 2.0;
     if (operation.attempts > 0 || !operation.kind.isPlain() || !isCrowded) {
-      enqueue(operation, link.queue, operation.attempts > 0);
+      enqueue(operation, link.queue, operation.attempts > 0 && operation.places().stream().allMatch(Place::isFirst));
     } else if (operation.lastError != null) {
       fail(operation, operation.lastError);
     } else {
       unbind(operation);
-      operation.lastError = Failures.crowded(link.node(), waiting);
+      operation.onTried(Failures.crowded(link.node(), waiting));
       operation.state = Operation.State.BACKING_OFF;
       operation.timer.after(TURNED_AWAY_MS);
     }

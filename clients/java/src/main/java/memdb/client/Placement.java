@@ -10,11 +10,13 @@ import java.util.UUID;
  * The part of a topology that a client needs (protocol/PROTOCOL.md#topology). {@code addresses} has one entry for each
  * node, and {@code owners} has the preference lists of all partitions, as indexes into it.
  */
-record Placement(Topology topology, List<Address> addresses, int hashSeed, int[] owners) {
+record Placement(Topology topology, List<Address> addresses, int hashSeed, int[] owners, int format) {
+  private static final int CHANGE_WEIGH = 4;
+  private static final int CHANGE_MOVE = 5;
   static final Request<Placement> REQUEST =
       new Request<>(Wire.TOPOLOGY, Request.Kind.OWN, new byte[0], null, frame -> read(frame.body()));
 
-  /** Refuses an inconsistent topology. Ignores the fields after the replicas, which only nodes need. */
+  /** Refuses an inconsistent topology. Of the fields after the replicas, it needs only the cluster format. */
   private static Placement read(BodyReader body) {
     long epoch = body.u32();
     UUID clusterId = body.uuid();
@@ -39,7 +41,25 @@ record Placement(Topology topology, List<Address> addresses, int hashSeed, int[]
     }
     Topology topology = new Topology(epoch, clusterId, (int) partitions, replicas, List.copyOf(members));
     List<Address> addresses = members.stream().map(Placement::address).toList();
-    return new Placement(topology, addresses, hashSeed, owners(body, topology, places));
+    return new Placement(topology, addresses, hashSeed, owners(body, topology, places), format(body));
+  }
+
+  private static int format(BodyReader body) {
+    body.skip(2); // The replication factor, and the next replicas.
+    int changes = body.u16();
+    int settings = body.u16();
+    body.skip(14); // Counts of what follows the settings, and the epoch in which a reconfiguration began.
+    for (int read = 0; read < changes; read++) {
+      int kind = body.u8();
+      body.skip(kind == CHANGE_WEIGH ? 5 : 3);
+      for (int texts = kind == CHANGE_MOVE ? 2 : 0; texts > 0; texts--) body.skip(body.u16());
+    }
+    for (int read = 0; read < settings; read++) {
+      String name = body.text(body.u16());
+      String value = body.text(body.u16());
+      if (name.equals("format") && value.matches("\\d{1,4}")) return Integer.parseInt(value);
+    }
+    return 1;
   }
 
   private static Topology.Member member(BodyReader body) {

@@ -16,15 +16,16 @@ final class Retry {
 
   private Retry() {}
 
-  /** Whether a request that got no answer may go to another node. */
+  /** Whether a request of this kind may go to another node without an answer, whatever the cluster's format. */
   static boolean mayMove(Request.Kind kind) {
     return kind != Request.Kind.OWN && !kind.acts();
   }
 
-  /** Whether a retry after this refusal is safe and may help. It is unsafe if the request may have been applied. */
-  static boolean mayRepeat(Request.Kind kind, MemDbException error) {
+  /** Whether a retry after this refusal is safe and may help. It is not after an unbounded write in doubt. */
+  static boolean mayRepeat(Operation<?> operation, MemDbException error) {
+    if (operation.kind == Request.Kind.OWN || operation.role == Operation.Role.LEFT) return false;
     if (error.isAtLastingLimit()) return false;
-    return kind != Request.Kind.OWN && error.isRetryable() && (error.outcome() == Outcome.NOT_APPLIED || !kind.acts());
+    return error.isRetryable() && (error.outcome() == Outcome.NOT_APPLIED || operation.isRepeatable());
   }
 
   /** Whether it is too late for a retry. A write that is unanswered at its deadline would have an unknown outcome. */
@@ -34,13 +35,13 @@ final class Retry {
   }
 
   /** The delay before the next attempt after this refusal, or NEVER. */
-  static double delayMs(Request.Kind kind, int earlierAttempts, MemDbException error, int replicas) {
-    int attempts = earlierAttempts + 1;
-    if (!mayRepeat(kind, error)) return NEVER;
+  static double delayMs(Operation<?> operation, MemDbException error, int replicas) {
+    int attempts = operation.attempts + 1;
+    if (!mayRepeat(operation, error)) return NEVER;
     if (error.code() == ErrorCode.UNAVAILABLE && attempts >= replicas * UNAVAILABLE_ROUNDS) return NEVER;
     // Only this node refuses, and another replica has not been asked yet.
     boolean isElsewhere = error.code() == ErrorCode.SHUTTING_DOWN || error.code() == ErrorCode.NOT_REPLICA;
-    return isElsewhere && attempts < replicas ? 0 : backoffMs(earlierAttempts);
+    return isElsewhere && attempts < replicas ? 0 : backoffMs(operation.attempts);
   }
 
   static double backoffMs(int failures) {

@@ -12,6 +12,8 @@ final class Routes {
   final Topology topology;
   final int replicas;
   final List<Dialer> nodes;
+  /** Whether writes may have terms. The nodes of such a cluster also answer probes. */
+  final boolean takesTerms;
   private final int hashSeed;
   private final int[] owners;
   /** The preference lists with the replicas of nearer zones first. */
@@ -28,6 +30,7 @@ final class Routes {
     topology = placement.topology();
     replicas = topology.replicas();
     hashSeed = placement.hashSeed();
+    takesTerms = placement.format() >= Wire.FORMAT_OF_TERMS;
     owners = placement.owners();
     nearestFirst = owners.clone();
     readers = new int[topology.partitions()];
@@ -82,7 +85,7 @@ final class Routes {
     for (int tried = 0; tried < nodes.size(); tried++) {
       turn = (turn + 1) % nodes.size();
       Link link = nodes.get(turn).up;
-      if (link != null && !link.isSilent && !link.isUnavailable) return link;
+      if (link != null && !link.isAvoided()) return link;
       if (link != null && (avoided == null || avoided.isSilent)) avoided = link;
     }
     return avoided;
@@ -96,7 +99,7 @@ final class Routes {
     Link avoided = null;
     for (int at = 0; at < replicas; at++) {
       Link link = nodes.get(nearestFirst[partition * replicas + (at + skip) % replicas]).up;
-      if (link != null && !link.isSilent && !link.isUnavailable) return link;
+      if (link != null && !link.isAvoided()) return link;
       if (avoided == null || (link != null && avoided.isSilent && !link.isSilent)) avoided = link;
     }
     return avoided != null ? avoided : any();

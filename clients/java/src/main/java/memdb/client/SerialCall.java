@@ -6,7 +6,8 @@ import java.util.List;
 /**
  * Gives a serial operation its id, and sends attempts until one is answered. Nodes recognize them by the id,
  * so that the operation has its effect once (docs/design/serial-keys.md#an-operation-has-its-effect-once). A lost one
- * is replaced. A slow one is hedged: it stays open while another goes to the next replica.
+ * is replaced. One that is slow, or whose node is silent, is hedged: it stays open while another goes to the next
+ * replica.
  *
  * <p>Invariant: <b>once a retry was sent, the first attempt's result counts only if it was applied</b>. Nodes do not
  * remember that a first attempt failed, so the retry could take effect after the failure was reported to the caller.
@@ -22,6 +23,10 @@ final class SerialCall<T> extends Call<T> {
 
   /** See {@link Operation#isUrgent}. */
   boolean isUrgent;
+  /** Its place in {@link CallOrder}, which it keeps from attempt to attempt; null if it has none. */
+  Place place;
+  /** The sequence number of its id. */
+  long sequence;
   private final SerialRequest<T> request;
   private final long timeoutMs;
   private final Loop.Timer pause;
@@ -29,13 +34,14 @@ final class SerialCall<T> extends Call<T> {
   private final List<Copy> open = new ArrayList<>();
   private double endMs;
   private byte[] id;
-  private long sequence;
   private AnsweredIds answered;
   /** The request with the range of ids that were answered when it got its own. */
   private SerialRequest<T> sent;
   /** The id is sent only in this era, because a new cluster would not recognize a retry. */
   private int era;
   private int freshIds;
+  /** Why it has a fresh id. It fails with that if a later write passes it meanwhile. */
+  private MemDbException staleness;
   /** An earlier attempt may have been applied. */
   private boolean isRepeated;
   private int copies;
@@ -55,18 +61,33 @@ final class SerialCall<T> extends Call<T> {
   private final class Copy implements Receiver<Answer<T>> {
     private final boolean isFirst = !isRepeated;
     /** Null once it has ended. */
-    private Operation<?> operation;
+    private SingleOperation<?> operation;
+    private final boolean isHedge =
+        open.stream().anyMatch(copy -> copy.operation != null && copy.operation.role == Operation.Role.MAIN);
+    private boolean isLeft;
     /** The operation's {@code attempts} at the last hedge check; -1 if it was yet to be resent. */
     private int refusals;
 
     @Override
     public void succeed(Answer<T> answer) {
-      later(() -> onAnswer(answer, isFirst && isRepeated));
+      later(() -> {
+        // The calls that have followed this one cannot hedge, since that could pass it.
+        boolean holdsOthersUp = isHedge && place != null && place.kind == Place.Kind.SERIAL && place.isFollowed();
+        Link slow = holdsOthersUp ? place.link : null;
+        onAnswer(answer, isFirst && isRepeated);
+        if (slow == null) return;
+        slow.isUnavailable = true;
+        engine.dispatcher.leave(slow);
+      });
     }
 
     @Override
     public void fail(MemDbException error) {
-      later(() -> onFailure(error, isFirst && isRepeated));
+      later(() -> onFailure(error, isLeft || (isFirst && isRepeated)));
+    }
+
+    boolean isSent() {
+      return operation != null && operation.state == Operation.State.SENT;
     }
 
     private void later(Runnable goOn) {
@@ -86,8 +107,26 @@ final class SerialCall<T> extends Call<T> {
 
   @Override
   void abort() {
-    boolean isSent = open.stream().anyMatch(copy -> copy.operation.state == Operation.State.SENT);
-    failWithId(Failures.aborted(Request.Kind.SERIAL, isSent));
+    failWithId(Failures.aborted(Request.Kind.SERIAL, open.stream().anyMatch(Copy::isSent)), false);
+  }
+
+  /** Sends another attempt in its turn, if all open ones wait at nodes that are avoided. */
+  void onNodeLeft() {
+    List<Copy> stuck = open.stream().filter(copy -> !copy.isLeft).toList();
+    if (failure != null || stuck.isEmpty()) return;
+    if (!stuck.stream().allMatch(copy -> copy.isSent() && copy.operation.link.isAvoided())) return;
+    for (Copy copy : stuck) {
+      copy.isLeft = true;
+      copy.operation.role = Operation.Role.LEFT;
+      copy.operation.place = null;
+    }
+    markRepeated();
+    sendCopy();
+  }
+
+  private void markRepeated() {
+    isRepeated = true;
+    if (place != null) engine.dispatcher.operations.order.doubt(place);
   }
 
   private double leftMs() {
@@ -105,7 +144,11 @@ final class SerialCall<T> extends Call<T> {
 
   private void sendCopy() {
     Copy copy = new Copy();
-    Operation<?> operation = new SingleOperation<>(engine, sent.copy(id, isRepeated, copies++), timeoutMs, copy);
+    if (!copy.isHedge && place != null) engine.dispatcher.operations.order.comeBack(place);
+    SingleOperation<?> operation = new SingleOperation<>(engine, sent.copy(id, isRepeated, copies++), timeoutMs, copy);
+    operation.caller = this;
+    if (!isRepeated) operation.lastError = staleness;
+    operation.role = copy.isHedge ? Operation.Role.HEDGE : Operation.Role.MAIN;
     operation.deadlineMs = endMs;
     operation.era = era;
     operation.isUrgent = isUrgent;
@@ -130,8 +173,8 @@ final class SerialCall<T> extends Call<T> {
       if (copy.operation.state != Operation.State.SENT || copy.operation.attempts != copy.refusals) isDue = false;
       copy.refusals = copy.operation.state == Operation.State.BACKING_OFF ? -1 : copy.operation.attempts;
     }
-    if (isDue) {
-      isRepeated = true;
+    if (isDue && (place == null || place.kind != Place.Kind.SERIAL || place.isFirst())) {
+      markRepeated();
       sendCopy();
     } else {
       planHedge();
@@ -143,14 +186,14 @@ final class SerialCall<T> extends Call<T> {
       failIfAlone();
       return;
     }
-    finish(!isRepeated);
+    finish(CallOrder.Effect.APPLIED);
     answer.deliverTo(this);
   }
 
   private void onFailure(MemDbException error, boolean isOvertaken) {
     boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN || era != engine.session.era;
     // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
-    if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error);
+    if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error, true);
     else if (isOvertaken || failure != null) failIfAlone();
     else if (isStale && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) renewId(error);
     else replace(error);
@@ -158,19 +201,20 @@ final class SerialCall<T> extends Call<T> {
 
   /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
   private void renewId(MemDbException error) {
-    if (leftMs() < 1 || ++freshIds > FRESH_IDS_MAX) {
-      finish(false);
+    if (leftMs() < 1 || (place != null && place.passed != Place.Passed.NO) || ++freshIds > FRESH_IDS_MAX) {
+      finish(CallOrder.Effect.NONE);
       fail(error);
       return;
     }
     answered.end(sequence, false);
+    staleness = error;
     sendWithNewId();
   }
 
   private void replace(MemDbException error) {
     hedge.stop();
     pause.stop();
-    if (error.outcome() == Outcome.UNKNOWN && error.isRetryable()) isRepeated = true;
+    if (error.outcome() == Outcome.UNKNOWN && error.isRetryable()) markRepeated();
     // The first retry is sent at once. Later ones back off, since without a majority each is refused at once.
     double pauseMs = copies == 1 ? 0 : Retry.backoffMs(copies - 2);
     if (!isRepeated || !error.isRetryable() || leftMs() < Math.max(1, pauseMs)) {
@@ -184,26 +228,28 @@ final class SerialCall<T> extends Call<T> {
   }
 
   private void failIfAlone() {
-    if (failure != null && open.isEmpty()) failWithId(failure);
+    if (failure != null && open.isEmpty()) failWithId(failure, failure.code() == ErrorCode.ABORTED);
   }
 
-  /** If an earlier attempt may have been applied, the outcome is unknown, whatever the answer to the last one was. */
-  private void failWithId(MemDbException error) {
-    finish(false);
-    // Every attempt of an add that overflows is refused, so none can have been applied.
-    Outcome outcome = isRepeated && error.code() != ErrorCode.COUNTER_OVERFLOW ? Outcome.UNKNOWN : error.outcome();
+  /**
+   * If an earlier attempt may have been applied, the outcome is unknown, whatever the answer to the last one was. Not so
+   * if the error {@code isSettled}: the key remembers that it has refused the call, so no attempt can succeed.
+   */
+  private void failWithId(MemDbException error, boolean isSettled) {
+    Outcome outcome = isRepeated && !isSettled ? Outcome.UNKNOWN : error.outcome();
+    finish(outcome == Outcome.UNKNOWN ? CallOrder.Effect.MAYBE : CallOrder.Effect.NONE);
     // What the last copy says of its own outcome would contradict that.
     String message = outcome == error.outcome()
         ? error.getMessage()
         : "An earlier copy of the operation may have been applied, or may yet be: resolve tells. The last one: "
-            + error.getMessage().replaceFirst("(?is)[;:,.] [^;:,.]*(applied|no effect|nothing was|try again).*", ".");
+            + Failures.withoutOutcome(error);
     fail(error.ofOperation(request.operationId(id), outcome, message));
   }
 
-  /** {@code isAnswered}: the only attempt was answered. */
-  private void finish(boolean isAnswered) {
+  private void finish(CallOrder.Effect effect) {
     isOver = true;
-    answered.end(sequence, isAnswered);
+    answered.end(sequence, effect == CallOrder.Effect.APPLIED && !isRepeated);
+    if (place != null) engine.dispatcher.operations.order.end(place, effect);
     hedge.stop();
     pause.stop();
     for (Copy copy : open) {

@@ -10,4 +10,4 @@ import java.util.function.LongSupplier;
 record Settings(
     List<Address> seeds, String keyId, byte[] secret, Tls tls, long timeoutMs, long connectTimeoutMs,
     Consistency consistency, String zone, long token, int maxInFlight, int maxQueued, ClusterListener listener,
-    KeyPrefix prefix, LongSupplier nanoseconds) {}
+    KeyPrefix prefix, boolean repeatWrites, long silentAfterMs, LongSupplier nanoseconds) {}

@@ -1,108 +1,111 @@
 package memdb.client;
 
-/** An operation that is one request, which is every operation but a batch. */
+import java.util.List;
+
+/** An operation that is one request, which is every operation but the frames of a batch. */
 final class SingleOperation<T> extends Operation<T> {
+  /** Its place in {@link CallOrder}; null if it has none. A serial call keeps its own from attempt to attempt. */
+  Place place;
   private final Receiver<T> receiver;
-  private int hash;
-  private boolean isShared;
-  /** Whether its first attempt went to another replica than the usual one, which therefore comes next. */
-  private boolean wasDiverted;
-  /** The write's number in {@link WriteOrder}; 0 before its first attempt. */
-  private long sequence;
+  /** The keys of a batch are counted by the batch. */
+  private final boolean isCounted;
 
   SingleOperation(Engine engine, Request<T> request, long timeoutMs, Receiver<T> receiver) {
+    this(engine, request, timeoutMs, receiver, request.kind() != Request.Kind.OWN);
+  }
+
+  SingleOperation(Engine engine, Request<T> request, long timeoutMs, Receiver<T> receiver, boolean isCounted) {
     super(engine, request.kind(), timeoutMs);
     this.request = request;
     this.receiver = receiver;
-    if (kind != Request.Kind.OWN) engine.counts.operations++;
+    this.isCounted = isCounted;
+    if (isCounted) engine.counts.operations++;
   }
 
   @Override
   void route(Routes routes) {
     Request.Target target = request.target();
     if (target.name() == null) {
-      sendOrPark(routes.find(target, attempts));
+      operations.sendInTurn(this, null, routes.find(target, skip()));
       return;
     }
     hash = routes.hashOf(target.name(), target.isCounter());
-    SharedReads sharedReads = operations.sharedReads;
-    boolean isRead = kind == Request.Kind.READ;
-    Link shared = isRead && !operations.order.hasWriteUnderWay(hash) ? sharedReads.share(this, hash, routes) : null;
-    isShared = shared != null;
-    if (attempts == 0) wasDiverted = isShared && shared != routes.pick(hash, 0);
-    if (isShared) {
-      operations.sendOrQueue(this, shared);
-      return;
+    if (kind == Request.Kind.SERIAL && !target.isCounter()) operations.sharedReads.noteSerialWrite(hash);
+    if (role == Role.MAIN && !isUrgent) enter(target);
+    if (place != null && lastError != null && endIfFollowed()) return;
+    // A hedge has no place of its own, but must not pass the later writes either.
+    if (caller != null && caller.place != null && routes.takesTerms) {
+      terms = new Terms(Terms.NONE, 0, Terms.NONE, operations.order.followedUpTo(caller.place));
     }
-    sharedReads.recall(hash, routes);
-    if (kind.acts() && !operations.openReads.isEmpty() && !target.isCounter()) operations.openReads.readBeforeWrite(hash);
-    if (kind == Request.Kind.SERIAL && !target.isCounter()) sharedReads.noteSerialWrite(hash);
-    if (isWrite()) routeWrite(routes);
-    else if (isRead) sendAsUsual(operations.order.linkForRead(hash, routes, wasDiverted ? attempts - 1 : attempts));
-    else sendAsUsual(routes.find(target, attempts));
+    Link usual = routes.pick(hash, target.skip() + skip());
+    Link shared = kind == Request.Kind.READ && place.isFirst() ? operations.sharedReads.pick(this, routes) : null;
+    // The usual replica comes next.
+    if (shared != null) stays = shared == usual ? 0 : 1;
+    operations.sendInTurn(this, place, shared == null ? usual : shared);
   }
 
-  /** Makes a shared read one of the usual connection; see {@link SharedReads#recall}. */
-  void recall(Routes routes) {
-    Link former = link;
-    Link usual = routes.pick(hash, 0);
-    long heard = heardAtCheck;
-    operations.unbind(this);
-    isShared = false;
-    wasDiverted = false;
-    if (usual == former) {
-      link = former;
-      heardAtCheck = heard;
-      operations.sharedReads.enterUsual(hash);
-      return;
-    }
-    operations.leaveQueue(this);
-    if (state == State.SENT) former.abandon(this);
-    sendAsUsual(usual);
+  private void enter(Request.Target target) {
+    if (caller != null) place = caller.place;
+    if (place != null && place.line != null) return;
+    if (isWrite()) place = operations.enterWrite(target.name(), hash, request.body()[0]);
+    else if (!kind.acts()) place = operations.order.enter(Place.Kind.READ, hash);
+    else if (request.opcode() == Wire.COUNTER_DELETE) place = operations.order.enter(Place.Kind.ALONE, hash);
+    else place = operations.order.enter(target.isCounter() ? Place.Kind.COMMUTING : Place.Kind.SERIAL, hash);
+    if (caller != null) caller.place = place;
   }
 
-  private void routeWrite(Routes routes) {
-    if (sequence == 0) sequence = operations.order.begin(hash);
-    else if (lastError != null && !operations.order.isLast(hash, sequence)) {
-      operations.fail(this, lastError);
-      return;
-    }
-    operations.sharedReads.noteWrite(request.body()[0]);
-    sendOrPark(operations.order.bind(hash, routes, attempts));
+  /** Keeps a write that is tried again from passing a later one that may have been applied. True if there is one. */
+  private boolean endIfFollowed() {
+    if (place.kind == Place.Kind.SERIAL && (place.passed == Place.Passed.NO || place.isInDoubt)) return false;
+    if (place.kind != Place.Kind.SERIAL && place.kind != Place.Kind.WRITE) return false;
+    Place later = isWrite() ? operations.order.successorOf(place) : null;
+    // A late copy of a write in doubt could hide one that is not stamped above its bound.
+    if (place.passed == Place.Passed.OVERWRITTEN && place.floor <= place.passedAbove) succeed(null);
+    else if (later != null && later.level >= place.level) operations.endWith(this, place, later);
+    else if (later != null || place.passed != Place.Passed.NO) operations.fail(this, lastError);
+    else return false;
+    return true;
   }
 
-  private void sendAsUsual(Link found) {
-    if (found != null) operations.sharedReads.enterUsual(hash);
-    sendOrPark(found);
-  }
-
-  private void sendOrPark(Link found) {
-    if (found == null) operations.park(this);
-    else operations.sendOrQueue(this, found);
+  @Override
+  void beforeAnswer(Frame reply) {
+    if (isWrite() && place.later != null) place.line.acknowledgedCounter = reply.body().fork().u53();
   }
 
   @Override
   void onAnswer(T answer, Link from) {
-    if (kind != Request.Kind.OWN) engine.counts.succeeded++;
+    if (place != null && place.isEarly()) {
+      operations.unbind(this);
+      engine.dispatcher.dispatch(this);
+    } else {
+      succeed(answer);
+    }
+  }
+
+  /** A plain write has no answer, so null serves for one that has been overwritten. */
+  void succeed(T answer) {
+    if (isCounted) engine.counts.succeeded++;
     operations.retire(this);
+    if (caller == null) operations.endPlace(place, null);
     receiver.succeed(answer);
   }
 
   @Override
-  void report(MemDbException error) {
-    if (kind != Request.Kind.OWN) engine.counts.failed(error);
+  void report(MemDbException given) {
+    MemDbException error = caller == null && place != null && place.isInDoubt ? Failures.repeatFailed(given) : given;
+    if (isCounted) engine.counts.failed(error);
+    if (caller == null) operations.endPlace(place, error);
+    else if (place != null) operations.order.comeBack(place);
     receiver.fail(error);
   }
 
   @Override
-  boolean hasWriteToItsKeys() {
-    return request.target().name() != null && operations.order.hasWriteUnderWay(hash);
+  List<Place> places() {
+    return place == null ? List.of() : List.of(place);
   }
 
   @Override
-  void leaveOrder() {
-    if (isWrite()) operations.order.unbind(hash);
-    else if (isShared) operations.sharedReads.leaveShared(this, hash);
-    else if (kind != Request.Kind.OWN && request.target().name() != null) operations.sharedReads.leaveUsual(hash);
+  Terms termsOfWrite(long counter) {
+    return new Terms(Math.max(counter, place.floor) + window, place.floor, place.since, 0);
   }
 }

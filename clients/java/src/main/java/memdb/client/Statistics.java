@@ -12,7 +12,7 @@ package memdb.client;
  * @param connectionsLost connections that ended after they had been up
  * @param reconnects connections after the first one to each node
  * @param inProgress calls that have not ended
- * @param queued operations that wait in the client for a connection, or for room on one
+ * @param queued operations that wait in the client for a connection, for room on one, or for earlier calls
  * @param connections connections that take requests
  */
 public record Statistics(

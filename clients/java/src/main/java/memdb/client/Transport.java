@@ -169,8 +169,11 @@ final class Transport {
       if (handshake.stranger != null) engine.loop.run(() -> link.onStranger(handshake.stranger));
       throw refusal;
     }
+    long sentAt = settings.nanoseconds().getAsLong();
     output.write(new OutgoingFrame(Wire.PROOF, 0, welcomed.proof()).bytes());
     if (expect(input, Wire.READY).length > 0) throw new MalformedException("a ready with a body");
+    double roundTripMs = (settings.nanoseconds().getAsLong() - sentAt) / 1e6;
+    engine.loop.run(() -> link.roundTripMs = roundTripMs);
     return welcomed.peer();
   }
 
@@ -214,5 +217,6 @@ final class Transport {
       output.write(body, at, count);
       writtenBytes.addAndGet(count);
     }
+    if (frame.terms().flags() != 0) output.write(frame.terms().bytes());
   }
 }

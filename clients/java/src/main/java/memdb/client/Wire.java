@@ -43,7 +43,11 @@ final class Wire {
   static final int FLAG_ERROR = 2;
   static final int FLAG_ABSENT = 4;
   static final int FLAG_EXPIRES = 16;
-  static final int FLAGS_KNOWN = 31;
+  static final int FLAG_BOUND = 256;
+  static final int FLAG_FLOOR = 512;
+  static final int FLAG_SINCE = 1024;
+  static final int FLAG_FOLLOWED_UP_TO = 2048;
+  static final int FLAGS_KNOWN = 31 | FLAG_BOUND | FLAG_FLOOR | FLAG_SINCE | FLAG_FOLLOWED_UP_TO;
 
   static final int OPTION_TTL = 1;
   static final int OPTION_SUBTRACT = 1;
@@ -70,6 +74,10 @@ final class Wire {
       | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_ANSWERED | FEATURE_COLLECTIONS
       | FEATURE_ENDINGS;
 
+  /** From this cluster format on, writes may have terms, and nodes answer probes. */
+  static final int FORMAT_OF_TERMS = 8;
+  /** The body of a ping that is a probe. */
+  static final byte PROBE_BYTE = 0x3f;
   static final int ALL_REPLIES = 255;
   static final int REPLICAS_MAX = 7;
   static final int PARTITIONS_MAX = 65_536;

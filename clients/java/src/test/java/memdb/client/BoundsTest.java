@@ -159,9 +159,9 @@ class BoundsTest extends WithFakeNodes {
     for (int at = 0; at < 100; at++) entries.put("k" + at, "v".repeat(1000));
     CompletableFuture<List<KeyResult<Void>>> batch = async.setMany(entries);
     List<FakeNode.Asked> frames = List.of(asked(1), asked(1), asked(1));
-    assertEquals(List.of(Wire.SET_MANY, Wire.SET_MANY, Wire.SET), frames.stream().map(FakeNode.Asked::opcode).toList());
+    assertEquals(List.of(Wire.SET_MANY, Wire.SET, Wire.SET_MANY), frames.stream().map(FakeNode.Asked::opcode).toList());
     assertTrue(Wire.HEADER_BYTES + frames.get(0).body().length <= Wire.FRAME_BYTES_FLOOR);
-    frames.get(2).confirm();
+    frames.get(1).confirm();
     untilStatistics("the long value is stored", statistics -> statistics.succeeded() == 1);
     pass(2000);
     List<KeyResult<Void>> results = Checks.result(batch);

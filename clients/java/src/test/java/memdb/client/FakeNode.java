@@ -74,7 +74,7 @@ final class FakeNode {
   }
 
   /** One request, and the ways to answer it. */
-  record Asked(FakeNode node, Socket socket, int opcode, int correlation, long counter, byte[] body) {
+  record Asked(FakeNode node, Socket socket, int opcode, int correlation, long counter, byte[] body, Terms terms) {
     /** Of a plain set: "key=value". Of other requests about one key: "key=". */
     String entry() {
       BodyReader reader = new BodyReader(body, 2, body.length);
@@ -136,8 +136,8 @@ final class FakeNode {
     send(socket, new OutgoingFrame(Wire.READY, 0, new byte[0]));
     input.trust();
     for (Frame frame = input.await(); frame != null; frame = input.await()) {
-      byte[] body = frame.body().bytes(frame.body().remaining());
-      Asked asked = new Asked(this, socket, frame.opcode(), frame.correlation(), frame.counter(), body);
+      byte[] body = frame.body().bytes(frame.body().remaining() - 8 * Integer.bitCount(frame.flags() >> 8));
+      Asked asked = new Asked(this, socket, frame.opcode(), frame.correlation(), frame.counter(), body, termsOf(frame));
       if (frame.opcode() == Wire.TOPOLOGY) asked.reply(0, cluster.topology());
       else if (frame.opcode() != Wire.PING || holdsPings) {
         cluster.requests.add(asked);
@@ -145,6 +145,14 @@ final class FakeNode {
       } else if (!isMute) asked.reply(0, body);
     }
     return null;
+  }
+
+  private static Terms termsOf(Frame frame) {
+    return new Terms(
+        frame.has(Wire.FLAG_BOUND) ? frame.body().u53() : Terms.NONE,
+        frame.has(Wire.FLAG_FLOOR) ? frame.body().u53() : 0,
+        frame.has(Wire.FLAG_SINCE) ? frame.body().u53() : Terms.NONE,
+        frame.has(Wire.FLAG_FOLLOWED_UP_TO) ? frame.body().u53() : 0);
   }
 
   private byte[] welcome(byte[] hello) {

@@ -57,14 +57,14 @@ class OrderTest extends WithFakeNodes {
     connect(1);
     CompletableFuture<List<KeyResult<String>>> read = async.getMany(List.of("k", "other"));
     CompletableFuture<Void> write = async.set("k", "new");
-    FakeNode.Asked many = asked(1);
+    asked(1).refuse(ErrorCode.BATCH_TOO_LARGE, Outcome.NOT_APPLIED);
     FakeNode.Asked alone = asked(1);
     assertEquals(List.of(Wire.GET, "k="), List.of(alone.opcode(), alone.entry()));
+    asked(1).value("long");
+    assertEquals(1, db.statistics().queued());
     alone.value("old");
     asked(1).confirm();
     Checks.result(write);
-    many.refuse(ErrorCode.BATCH_TOO_LARGE, Outcome.NOT_APPLIED);
-    asked(1).value("long");
     assertEquals(List.of("old", "long"), Checks.result(read).stream().map(one -> one.value().orElseThrow()).toList());
     assertNothingMoreIsSent();
   }

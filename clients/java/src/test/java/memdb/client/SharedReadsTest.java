@@ -32,7 +32,7 @@ class SharedReadsTest extends WithFakeNodes {
   }
 
   @Test
-  void aSharedReadIsSentAgainAheadOfALaterWrite() {
+  void aWriteWaitsForASharedRead() {
     connectToOneOrder(16);
     CompletableFuture<Optional<String>> read = async.get("k");
     FakeNode.Asked shared = next();
@@ -43,11 +43,10 @@ class SharedReadsTest extends WithFakeNodes {
       shared = next();
     }
     CompletableFuture<Void> write = async.set("k", "new");
-    FakeNode.Asked again = asked(1);
+    assertEquals(1, db.statistics().queued());
+    shared.value("old");
     asked(1).confirm();
     Checks.result(write);
-    shared.value("new");
-    again.value("old");
     assertEquals(Optional.of("old"), Checks.result(read));
   }
 

@@ -1,0 +1,195 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * Decides when a call may leave, for first attempts and repeats alike (docs/design/client.md#the-order-of-calls).
+ * A node keeps the order of one connection. So a call leaves at once if it can follow the earlier calls on its key on
+ * their connection, and otherwise waits here until those have ended. Keys with the same hash share a line, which only
+ * costs time.
+ *
+ * <p>Invariant: <b>a call leaves only while every earlier call on its key is on its way or has ended, and no later one
+ * is on its way</b>.
+ */
+final class CallOrder {
+  /** Whether a call that ends has taken effect. */
+  enum Effect {
+    NONE, MAYBE, APPLIED;
+
+    /** {@code error} is null if the call has succeeded. */
+    static Effect of(MemDbException error) {
+      return error == null ? APPLIED : error.outcome() == Outcome.UNKNOWN ? MAYBE : NONE;
+    }
+  }
+
+  /** The unfinished calls on the keys of one hash, in the order in which they were made. */
+  static final class Line {
+    final int hash;
+    Place first;
+    private Place last;
+    /** How many of its calls are on a connection. Unless it is disturbed, those are the first ones. */
+    private int onTheirWay;
+    /** Whether a call has come back while others are on their way. None leaves until all have ended or come back. */
+    private boolean isDisturbed;
+    /** No later plain write than this is in doubt. */
+    Place lastInDoubt;
+    /** The counter of the last plain write that was acknowledged. The later ones are stamped above it. */
+    long acknowledgedCounter;
+    /** The number and the id's sequence of the latest serial write that has left. */
+    private long lastSerialNumber;
+    private long lastSerialSequence;
+
+    private Line(int hash) {
+      this.hash = hash;
+    }
+  }
+
+  private final Map<Integer, Line> lines = new HashMap<>();
+  private final Engine engine;
+  private long calls;
+
+  CallOrder(Engine engine) {
+    this.engine = engine;
+  }
+
+  /** Puts a call at the end of the line of a key. */
+  Place enter(Place.Kind kind, int hash) {
+    Line line = lines.computeIfAbsent(hash, Line::new);
+    Place place = new Place(kind, ++calls);
+    place.line = line;
+    place.earlier = line.last;
+    if (line.last == null) line.first = place;
+    else line.last.later = place;
+    line.last = place;
+    return place;
+  }
+
+  /** The connection on which a call may leave now, or null if it must wait. Alone it would take {@code chosen}. */
+  Link admit(Place call, Link chosen) {
+    if (call.line.isDisturbed) return null;
+    if (call.earlier == null) return chosen;
+    if (!call.mayFollow(call.earlier)) return null;
+    Link link = call.earlier.link;
+    // A write that followed would keep a busy key at the former node for ever.
+    return link == chosen || (call.kind == Place.Kind.READ && link.isReady() && !link.isAvoided()) ? link : null;
+  }
+
+  /** Notes that a call is sent or queued on a connection. {@code sequence} is that of a serial write's id. */
+  void depart(Place call, Link link, long sequence) {
+    Line line = call.line;
+    if (line == null || call.link != null) return;
+    call.link = link;
+    line.onTheirWay++;
+    if (call.kind == Place.Kind.SERIAL && call.number >= line.lastSerialNumber) {
+      line.lastSerialNumber = call.number;
+      line.lastSerialSequence = sequence;
+    }
+    wake(call.later);
+  }
+
+  /** Notes that a call has left its connection, and may be sent again. */
+  void comeBack(Place call) {
+    if (call.link == null) return;
+    call.link = null;
+    call.isStranded = false;
+    call.isInFrame = false;
+    Line line = call.line;
+    line.isDisturbed = --line.onTheirWay != 0;
+    if (!line.isDisturbed) wake(line.first);
+  }
+
+  /** Notes that an attempt may have been applied, although the call goes on. */
+  void doubt(Place call) {
+    call.isInDoubt = true;
+    Line line = call.line;
+    if (line == null || call.kind != Place.Kind.WRITE) return;
+    if (line.lastInDoubt == null || call.number > line.lastInDoubt.number) line.lastInDoubt = call;
+  }
+
+  /** The latest write in doubt to the key of this plain one, if it is a later one. Only that may be repeated. */
+  Place successorOf(Place write) {
+    for (Place other = write.line.lastInDoubt; other != null && other.number > write.number; other = other.earlier) {
+      if (other.isInDoubt && other.kind == Place.Kind.WRITE && Arrays.equals(other.key, write.key)) return other;
+    }
+    return null;
+  }
+
+  /** The sequence of the latest serial write that has left behind this call; 0 if none has. */
+  long followedUpTo(Place call) {
+    return call.line != null && call.line.lastSerialNumber > call.number ? call.line.lastSerialSequence : 0;
+  }
+
+  /** Takes a call out of its line. */
+  void end(Place call, Effect effect) {
+    Line line = call.line;
+    if (line == null) return;
+    if (effect != Effect.NONE) markPassed(call, effect == Effect.APPLIED);
+    Place later = call.later;
+    if (call.earlier == null) line.first = later;
+    else call.earlier.later = later;
+    if (later == null) line.last = call.earlier;
+    else later.earlier = call.earlier;
+    if (line.lastInDoubt == call) line.lastInDoubt = call.earlier;
+    if (call.link != null && --line.onTheirWay == 0) line.isDisturbed = false;
+    call.line = null;
+    call.earlier = null;
+    call.later = null;
+    call.link = null;
+    if (line.first == null) lines.remove(line.hash);
+    else wake(line.onTheirWay == 0 ? line.first : later);
+    wake(call);
+  }
+
+  /** Lets the later reads and adds pass a call that cannot be repeated, since its node has gone silent. */
+  void strand(Place call) {
+    if (call.isStranded || call.line == null) return;
+    call.isStranded = true;
+    if (!call.isFirst()) return;
+    for (Place later = call.later; later != null; later = later.later) wake(later);
+  }
+
+  /** Takes the earlier calls out of the line of a plain add that has waited long enough, unless one is a deletion. */
+  void letPass(Place add) {
+    for (Place earlier = add.earlier; earlier != null; earlier = earlier.earlier) {
+      if (earlier.kind == Place.Kind.ALONE) return;
+    }
+    while (add.earlier != null) end(add.earlier, Effect.NONE);
+  }
+
+  /** Empties all lines, since keys have other hashes in a new cluster. Returns the operations that have waited. */
+  List<Operation<?>> clear() {
+    List<Operation<?>> waiting = new ArrayList<>();
+    for (Line line : List.copyOf(lines.values())) {
+      while (line.first != null) {
+        if (line.first.waiting != null) waiting.add(line.first.waiting);
+        end(line.first, Effect.NONE);
+      }
+    }
+    return waiting;
+  }
+
+  /** The dispatcher is in the middle of an update when a line changes, so the call leaves at the end of the step. */
+  private void wake(Place place) {
+    if (place == null || place.waiting == null) return;
+    engine.loop.soon(() -> {
+      if (place.waiting != null) engine.dispatcher.onTurn(place.waiting);
+    });
+  }
+
+  private static void markPassed(Place later, boolean isApplied) {
+    boolean isPlain = later.kind == Place.Kind.WRITE;
+    if (!isPlain && later.kind != Place.Kind.SERIAL) return;
+    for (Place place = later.earlier; place != null; place = place.earlier) {
+      if (place.passed == Place.Passed.OVERWRITTEN) return;
+      if (isPlain && !Arrays.equals(place.key, later.key)) continue;
+      boolean hides = isPlain && isApplied && place.level <= later.level;
+      if (!hides && place.passed == Place.Passed.PASSED) return;
+      place.passedAbove = later.floor;
+      place.passed = hides ? Place.Passed.OVERWRITTEN : Place.Passed.PASSED;
+    }
+  }
+}

@@ -1,0 +1,77 @@
+package memdb.client;
+
+import java.util.List;
+
+/** The place of a call among the unfinished calls on its key; see {@link CallOrder}. */
+final class Place {
+  /**
+   * The kinds of calls that the order tells apart. WRITE is a plain write, and SERIAL any other write of a key. Adds to
+   * a counter are COMMUTING, and its deletion goes ALONE.
+   */
+  enum Kind { READ, WRITE, SERIAL, COMMUTING, ALONE }
+
+  /** Whether a later write may have taken effect. OVERWRITTEN: a plain one has, on at least as many replicas. */
+  enum Passed { NO, PASSED, OVERWRITTEN }
+
+  final Kind kind;
+  /** Grows in the order of the calls. */
+  final long number;
+  /** Null once the call has left its line. */
+  CallOrder.Line line;
+  Place earlier;
+  Place later;
+  /** The connection on which the call was sent, or is queued. */
+  Link link;
+  /** The operation that waits for its turn. */
+  Operation<?> waiting;
+  /** Whether an attempt was given up that may have been applied, or may yet be. */
+  boolean isInDoubt;
+  /** Whether it cannot be repeated, and its node has gone silent. */
+  boolean isStranded;
+  /** Whether it has left in the frame of a batch. */
+  boolean isInFrame;
+  Passed passed = Passed.NO;
+  /** The rest is for plain writes. {@code floor} and {@code since} are the {@link Terms} of the next attempt. */
+  byte[] key;
+  int level;
+  long floor;
+  long since = Terms.NONE;
+  /** The floor of the write that has overwritten it. */
+  long passedAbove;
+  /** The earlier writes that end with this one; null if there are none. */
+  List<Operation<?>> overwritten;
+
+  Place(Kind kind, long number) {
+    this.kind = kind;
+    this.number = number;
+  }
+
+  boolean isFirst() {
+    return earlier == null;
+  }
+
+  /** Whether a later call has followed this one. */
+  boolean isFollowed() {
+    return later != null && later.link != null;
+  }
+
+  /** Whether the answer to a read has come before the end of an earlier write, which may yet be repeated. */
+  boolean isEarly() {
+    return kind == Kind.READ && earlier != null && line.first.kind != Kind.READ;
+  }
+
+  /** Whether a call need not wait, since it would wait for a stranded one. */
+  boolean passesStranded() {
+    return (kind == Kind.READ || kind == Kind.COMMUTING) && line.first.isStranded;
+  }
+
+  /**
+   * Whether this call may go behind another on its connection. A write cannot follow a read, which would see it if it
+   * were repeated. It cannot follow a write of the other kind, since a repeat could not be kept from passing it. Nor
+   * can it follow a batch, whose reply may tell only later that the key was given up. Nothing new follows a repeat.
+   */
+  boolean mayFollow(Place ahead) {
+    if (ahead.link == null || (ahead.isInDoubt && !isInDoubt)) return false;
+    return kind == Kind.READ || (kind == ahead.kind && kind != Kind.ALONE && !ahead.isInFrame);
+  }
+}

@@ -1,0 +1,136 @@
+package memdb.client;
+
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Finds the nodes that a client should leave (docs/design/client.md#silent-nodes): those that say nothing although they
+ * owe an answer and a probe, and those that refuse the probe. A node that is merely slow answers something, so overload
+ * causes no repeats.
+ */
+final class SilenceWatch {
+  /** A ping that a node refuses while it cannot serve. */
+  private static final Request<Void> PROBE =
+      new Request<>(Wire.PING, Request.Kind.OWN, new byte[] {Wire.PROBE_BYTE}, null, frame -> null);
+  private static final int PROBE_TIMEOUT_MS = 10_000;
+  /** Silence is counted in ticks, so that a pause of the program counts against no node. silentAfter has this many. */
+  private static final int TICKS = 6;
+  /** A node is probed when a request has waited for so many. It is left after the rest. */
+  private static final int PROBE_TICKS = 2;
+  /** A node that has paused lately gets twice that pause. A longer one than this was a failure, and earns nothing. */
+  private static final int PAUSE_TICKS_MAX = 25;
+  private static final double PAUSE_HALF_LIFE_MS = 7000;
+  /** A connection that has only long polls is probed once in so many ticks. */
+  private static final int IDLE_TICKS = 10;
+  /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond. */
+  private static final double BYTES_PER_MS = 1000;
+
+  /** What the last tick has seen of a connection. */
+  static final class Pulse {
+    private boolean isWatched;
+    private long chunks;
+    private long pushedBytes;
+    private int silentTicks;
+    private boolean isProbed;
+    private double probedAtMs;
+    /** The longest recent pause, and when it ended. */
+    private double pauseTicks;
+    private double pausedAtMs;
+  }
+
+  private final Engine engine;
+  private final double tickMs;
+  private final Loop.Timer timer;
+  private final Set<Link> watched = new LinkedHashSet<>();
+  private boolean isBusy;
+
+  SilenceWatch(Engine engine) {
+    this.engine = engine;
+    tickMs = Math.ceil(engine.settings.silentAfterMs() / (double) TICKS);
+    timer = engine.loop.timer(this::tick);
+  }
+
+  /** Called for each request that a connection sends. */
+  void watch(Link link) {
+    if (!link.silence.isWatched) watched.add(link);
+    link.silence.isWatched = true;
+    if (isBusy) return;
+    isBusy = true;
+    timer.after(tickMs);
+  }
+
+  /** Called when a connection has ended, or owes nothing. */
+  void forget(Link link) {
+    watched.remove(link);
+    link.silence.isWatched = false;
+  }
+
+  /** Uses a node again that has said that it cannot serve: once it answers a probe, or on trial if it is too old. */
+  void reconsider(Link link) {
+    Routes routes = engine.dispatcher.routes;
+    if (routes == null || !routes.takesTerms) link.isUnavailable = false;
+    else if (link.takesPing()) {
+      engine.dispatcher.ask(link, PROBE, PROBE_TIMEOUT_MS,
+          Receiver.soon(engine.loop, pong -> link.isUnavailable = false, error -> {}));
+    }
+  }
+
+  private void tick() {
+    boolean needsNext = false;
+    isBusy = true;
+    for (Link link : List.copyOf(watched)) {
+      if (check(link, link.silence)) needsNext = true;
+      else if (!link.hasLongPoll()) forget(link);
+    }
+    isBusy = needsNext && !watched.isEmpty();
+    if (!watched.isEmpty()) timer.after((isBusy ? 1 : IDLE_TICKS) * tickMs);
+  }
+
+  /** Returns whether the connection needs the next tick. */
+  private boolean check(Link link, Pulse pulse) {
+    double nowMs = engine.loop.nowMs();
+    double sentAtMs = link.queue.size() > 0 ? Double.NEGATIVE_INFINITY : link.oldestSentAtMs();
+    boolean isOverdue = nowMs - sentAtMs >= PROBE_TICKS * tickMs + link.roundTripMs;
+    long pushedBytes = link.pushedBytes();
+    boolean hasSpoken = link.chunks != pulse.chunks || (pulse.pushedBytes != 0 && pushedBytes > pulse.pushedBytes);
+    pulse.chunks = link.chunks;
+    pulse.pushedBytes = pushedBytes;
+    double pauseTicks = pulse.pauseTicks * Math.pow(0.5, (nowMs - pulse.pausedAtMs) / PAUSE_HALF_LIFE_MS);
+    if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.isReady()))) {
+      pulse.silentTicks++;
+    } else {
+      double ticks = pulse.silentTicks + PROBE_TICKS - link.roundTripMs / tickMs;
+      if (pulse.silentTicks != 0 && ticks > pauseTicks && ticks <= PAUSE_TICKS_MAX) {
+        pulse.pauseTicks = ticks;
+        pulse.pausedAtMs = nowMs;
+      }
+      pulse.silentTicks = 0;
+    }
+    double spareTicks = pulse.silentTicks - (Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS);
+    if (spareTicks >= 0 && spareTicks >= travelTicks(link)) {
+      link.isSilent = true;
+      engine.dispatcher.leave(link);
+    }
+    boolean isIdle = link.hasLongPoll() && nowMs - pulse.probedAtMs >= IDLE_TICKS * tickMs;
+    // The one probe goes beyond maxInFlight, or a slow node could not show that it lives.
+    if ((isOverdue || isIdle) && !pulse.isProbed && link.isReady()) probe(link, pulse, nowMs);
+    return pulse.isProbed || sentAtMs != Double.POSITIVE_INFINITY;
+  }
+
+  private double travelTicks(Link link) {
+    return Math.floor((2 * link.roundTripMs + link.longestBytes() / BYTES_PER_MS) / tickMs);
+  }
+
+  private void probe(Link link, Pulse pulse, double sentAtMs) {
+    pulse.isProbed = true;
+    pulse.probedAtMs = sentAtMs;
+    engine.dispatcher.ask(link, PROBE, PROBE_TIMEOUT_MS, Receiver.soon(engine.loop, pong -> {
+      pulse.isProbed = false;
+      link.roundTripMs = Math.min(link.roundTripMs, engine.loop.nowMs() - sentAtMs);
+    }, error -> {
+      pulse.isProbed = false;
+      if (error.code() == ErrorCode.UNAVAILABLE) engine.dispatcher.leave(link);
+    }));
+  }
+}
