@@ -30,6 +30,8 @@ export interface MemDbConfig {
     readonly founders: number;
     /** For how long an empty initial member looks for its cluster before it forms one. */
     readonly bootstrapWaitMs: number;
+    /** After so long a silence, a working node routes around a peer. */
+    readonly silentAfterMs: number;
     readonly replicationFactor: number;
     readonly partitions: number;
     /** The highest format version that this node allows its cluster to switch to. */

@@ -1,6 +1,6 @@
 import { KEY_BYTES_HARD_MAX, REPLICAS_MAX, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../model/cluster-format.js';
-import { SCRIPT_TIMEOUT_MS } from '../model/limits.js';
+import { SCRIPT_TIMEOUT_MS, SILENT_AFTER_MS } from '../model/limits.js';
 import {
   HOST_NAME_PATTERN,
   HOST_NAME_RULE_TEXT,
@@ -136,6 +136,12 @@ const clusterSettings = {
     kind.durationMs(0, 600_000),
     3000,
     'for how long a founder without data looks for a cluster to join, before it forms a new one',
+  ),
+  silentAfterMs: cluster(
+    'silent_after',
+    kind.durationMs(40, 500),
+    SILENT_AFTER_MS,
+    'a node routes around a peer that says nothing for so long, or whose sync takes half as long again; raise it for machines that pause',
   ),
   replicationFactor: cluster(
     'replication_factor',

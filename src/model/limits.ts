@@ -57,6 +57,8 @@ export const GOODBYE_WAIT_MS = 1000;
 export const SWEEP_INTERVAL_MS = 20;
 /** The same on a node that has nothing to do. */
 export const RESTING_SWEEP_INTERVAL_MS = 200;
+/** The default of `cluster.silent_after`. */
+export const SILENT_AFTER_MS = 80;
 
 /**
  * The most versions that one anti-entropy fetch (`auditFetch`) requests. Replies are truncated at 256 KiB, which holds

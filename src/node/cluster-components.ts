@@ -23,7 +23,7 @@ import { Replica } from '../keys/replica.js';
 import type { Broker } from '../messages/broker.js';
 import { Detours } from '../messages/detours.js';
 import { showBytes } from '../model/byte-text.js';
-import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
+import { PURGE_TIMING, SILENT_AFTER_MS, WATCH_LIMITS } from '../model/limits.js';
 import { ApplicationRemover } from '../server/application-remover.js';
 import { LockKeeper } from '../server/locks/lock-keeper.js';
 import type { Operations } from '../server/operations.js';
@@ -189,6 +189,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     isCaughtUp: (): boolean => membership.admitted && catchUp.problem === undefined,
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
+  replication.health.silentAfterMs = config.cluster.silentAfterMs ?? SILENT_AFTER_MS;
   const detours = new Detours({
     ...common,
     generation: identity.generation,
@@ -201,6 +202,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     ...common,
     sets: replication.sets,
     replies,
+    health: replication.health,
     reads: new OperationsForWatches(options.operations, replication, timers),
     limits: config.limits.watch ?? WATCH_LIMITS,
     lsnAtStop: (member) => {

@@ -20,8 +20,8 @@ import type { Departure } from './departure.js';
 /** The part of `MemDbConfig` that a node needs. */
 export interface NodeConfig {
   readonly node: Omit<MemDbConfig['node'], 'dataDir' | 'processes'>;
-  /** The cluster section of the configuration; its `format` defaults to "auto", and its `bootstrapWaitMs` to 0. */
-  readonly cluster: Omit<MemDbConfig['cluster'], 'format' | 'bootstrapWaitMs'> &
+  /** The cluster section of the configuration; its `format` and `silentAfterMs` have their defaults, and its `bootstrapWaitMs` 0. */
+  readonly cluster: Omit<MemDbConfig['cluster'], 'format' | 'bootstrapWaitMs' | 'silentAfterMs'> &
     Partial<MemDbConfig['cluster']> &
     Pick<PlacementSettings, 'hasOneOrder'>;
   /** The storage section of the configuration; its `compression` defaults to off. */

@@ -270,8 +270,10 @@ export class SerialCoordinator
     for (const driver of this.inFlight.all()) driver.failAllOperations(why);
   }
 
-  /** A round asks all replicas, and goes on with whichever majority answers. */
-  onSilent(): void {}
+  onSilent(): void {
+    this.expectRetries();
+    for (const driver of this.inFlight.all()) driver.goOnWithoutStalledReplicas();
+  }
 
   onDurable(): void {
     this.streamed.advanceAcknowledgedProposals();

@@ -198,7 +198,21 @@ export class RoundDriver extends KeyQueue {
     if (!this.#isAwaitingReplies || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
     if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
+    else this.goOnWithoutStalledReplicas();
+  }
+
+  goOnWithoutStalledReplicas(): void {
+    if (!this.#isAwaitingReplies) return;
+    if (this.#needsStalledReplica) this.#retryInHigherBallot();
     else if (this.#phase === 'reading' && this.isQuorum(this.answered)) this.#onReadQuorum();
+  }
+
+  /** Whether this attempt waits for a stalled replica, because another has refused it or was not asked, and the next would not. */
+  get #needsStalledReplica(): boolean {
+    const { context, set } = this;
+    const stalled = context.options.health.stalledAmong(set.members) & ~this.answered;
+    if (stalled === 0 || this.isQuorum(this.#answeredOrPendingMask & ~stalled)) return false;
+    return this.isQuorum(context.reachable(set) & ~stalled & ~context.options.health.fullDisksAmong(set.members));
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
@@ -213,9 +227,9 @@ export class RoundDriver extends KeyQueue {
     } else if (this.#phase === 'paused') this.#scheduleAttemptOrGoIdle();
     else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
-    else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
-    // A hung disk holds back the streams of this node, and its proposal with them. The next attempt yields.
-    else if (context.options.health.isDiskHung(context.options.self) && context.options.reach.needsRelay(this.set))
+    else if (!this.isQuorum(this.#answeredOrPendingMask) || this.#needsStalledReplica) this.#retryInHigherBallot();
+    // A stalled disk holds back the streams of this node, and its proposal with them. The next attempt yields.
+    else if (context.options.health.isDiskStalled(context.options.self) && context.options.reach.needsRelay(this.set))
       this.#retryInHigherBallot();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (
@@ -293,7 +307,7 @@ export class RoundDriver extends KeyQueue {
     else if (this.#isOutOfDisk(alive)) this.#failWritesAndPoll(alive);
     else if (this.#attempts === 0 && this.reads === this.size && !this.waiting.some(needsRound)) {
       if (!this.#yields()) this.#sendQuorumRead(alive, 'read');
-    } else if ((store.awaitsLogFile || store.awaitsCompaction) && !health.isDiskHung(self))
+    } else if ((store.awaitsLogFile || store.awaitsCompaction) && !health.isDiskStalled(self))
       this.#wait(LOG_FILE_POLL_MS);
     else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;

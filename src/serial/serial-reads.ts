@@ -81,7 +81,8 @@ export class SerialReads {
     this.lastPoll ??= [];
     const state = provenStateOf(states, this.lastPoll, round);
     if (state !== undefined && (state.expiresAtMs === 0 || state.expiresAtMs > wallMs)) return state;
-    if ((round.queried & ~round.answered & ~round.failed) !== 0) return 'wait';
+    const stalled = this.#options.health.stalledAmong(round.set.members);
+    if ((round.queried & ~round.answered & ~round.failed & ~stalled) !== 0) return 'wait';
     // The acceptors themselves report a plain value as expired, once their clocks have come so far.
     const isSerial = state !== undefined && state.accepted.counter !== 0;
     const expiresAtMs = isSerial ? lastExpiryMsOf(state, states, round) : Number.POSITIVE_INFINITY;

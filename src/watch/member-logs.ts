@@ -8,25 +8,33 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { Health } from '../cluster/health/health.js';
+import { StragglerTimer } from '../cluster/health/straggler-timer.js';
 import { WHILE_REACHABLE } from '../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Timers } from '../ports/timers.js';
+import type { Turn } from '../ports/turn.js';
 import type { LogPages } from './log-pages.js';
+import { UNKNOWN_POSITION } from './watch-tokens.js';
 
 /**
  * How long the change feed waits for slow replicas before it proceeds with the logs of a majority: longer than a busy
  * disk takes to sync.
  */
 const LOG_STRAGGLER_TIMEOUT_MS = 1000;
+/** The first watch waits so long even for a stalled member, since it gets a gap later if it begins without that log's end. */
+const FIRST_PAGE_WAIT_MS = 200;
 
 export interface MemberLogsOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly timers: Timers;
+  readonly turn: Turn;
   /** Answers queries for the changed keys in this node's own log. */
   readonly pages: LogPages;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
+  readonly health: Pick<Health, 'isStalled' | 'expect'>;
   readonly reachable: (member: number) => boolean;
 }
 
@@ -41,6 +49,8 @@ export class MemberLogs {
   readonly #options: MemberLogsOptions;
   /** Members whose answer to a log query is overdue. They are not queried again until that answer arrives. */
   readonly #late: Set<number> = new Set();
+  /** By member: where its log ended in its last page, if watchers have followed it ever since. */
+  readonly #ends: Map<number, number> = new Map();
 
   constructor(options: MemberLogsOptions) {
     this.#options = options;
@@ -51,34 +61,49 @@ export class MemberLogs {
     return this.#options.links.find((link) => link?.isUp === true && (link.features & Feature.watch) === 0)?.number;
   }
 
+  /** Where a new watch may begin in the log of a member that has stalled; undefined if nobody knows. */
+  lastEndOf(member: number): number | undefined {
+    return this.#late.has(member) && this.#options.health.isStalled(member) ? this.#ends.get(member) : undefined;
+  }
+
   /**
    * Calls `done` with a page for each member, undefined for those that have not answered. Waits for all members, but
-   * after `LOG_STRAGGLER_TIMEOUT_MS` only for a majority.
+   * only for a majority once the others have stalled, or after `LOG_STRAGGLER_TIMEOUT_MS`.
    */
   pages({ namespace, prefixes, members, after }: LogsRequest, done: (pages: (LogNames | undefined)[]) => void): void {
-    const { timers } = this.#options;
+    const { timers, turn, links, health } = this.#options;
     const pages: (LogNames | undefined)[] = members.map(() => undefined);
     const awaited = new Set(members);
     let answered = 0;
     let waitsForAll = true;
     let isOver = false;
+    const beganMs = turn.nowMs;
+    const isWorthAwaiting = (member: number): boolean => {
+      const quietMs = turn.nowMs - Math.min(beganMs, links[member]?.heardMs ?? beganMs);
+      return !health.isStalled(member) || (!this.#ends.has(member) && quietMs < FIRST_PAGE_WAIT_MS);
+    };
     const finishIfReady = (): void => {
-      if (isOver || (awaited.size !== 0 && (waitsForAll || 2 * answered <= members.length))) return;
+      if (isOver || (awaited.size !== 0 && 2 * answered <= members.length)) return;
+      if (waitsForAll) for (const member of awaited) if (isWorthAwaiting(member)) return;
       isOver = true;
-      timers.stop(timer);
+      timer.stop();
       for (const member of awaited) this.#late.add(member);
       done(pages);
     };
-    const timer = timers.start(LOG_STRAGGLER_TIMEOUT_MS, () => {
-      waitsForAll = false;
+    const timer = new StragglerTimer(timers, LOG_STRAGGLER_TIMEOUT_MS, (isLast, waitedMs) => {
+      waitsForAll = !isLast;
+      // The polls of idle watchers must not keep a node with distant peers from resting.
+      for (const member of awaited) if (waitedMs > 2 * (links[member]?.roundTrip.ms ?? 0)) health.expect(member);
       finishIfReady();
     });
     for (const [index, member] of members.entries()) {
+      if (after[index] === UNKNOWN_POSITION && !this.#late.has(member)) this.#ends.delete(member);
       const onPage = (page: LogNames | undefined): void => {
         awaited.delete(member);
         if (isOver) this.#late.delete(member);
         else if (page !== undefined) {
           pages[index] = page;
+          this.#ends.set(member, page.endLsn);
           answered++;
         }
         finishIfReady();

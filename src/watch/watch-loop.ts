@@ -164,7 +164,8 @@ export class WatchLoop {
         const isLate = watcher.arrivedAt === number && prefixes.has(watcher.prefix);
         if (isLate && liesWithinPages(watcher, request.after, pages)) watchers.push(watcher);
       }
-      const lsnAtStop = (log: number): number | undefined => this.#options.lsnAtStop(request.members[log]);
+      const lsnAtStop = (log: number): number | undefined =>
+        this.#options.lsnAtStop(request.members[log]) ?? logs.lastEndOf(request.members[log]);
       const step = new WatchStep(watchers, prefixes, request.after, pages, listed, lsnAtStop);
       const batches = { firstBatch: this.#firstBatch, keysMax: limits.stepKeys };
       step.readChangedKeys(reads, this.#namespace, batches, (count) => {

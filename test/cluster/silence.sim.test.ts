@@ -1,5 +1,11 @@
+import { Namespace, Opcode, OutgoingBuffer, PROBE_BYTE } from '@memdb/protocol';
 import test from 'ava';
+import { BareClient } from '../harness/simulator/actors/bare-client.js';
+import type { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
+import { hashedKey } from '../harness/simulator/checks/hashed-key.js';
+import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
 import { SimZones } from '../harness/simulator/world/sim-zones.js';
+import { writeFrame } from '../harness/support/wire.js';
 import { FAULTS, FORMAT_7, LONGEST_MS, NODES, REST_MS, Stage } from './support/silence-stage.js';
 
 for (const words of [
@@ -62,6 +68,68 @@ test('a peer that has paused twice gets twice its longest pause', (t) =>
     t.true(ms > 250 && ms < 400, `${ms} ms`);
   }));
 
+test('cluster.silent_after lengthens the wait for a peer, and for its disk', async (t) => {
+  const waitsMs: number[] = [];
+  for (const fault of [FAULTS.freezes, FAULTS['has a hung disk']])
+    await new Stage({ silentAfterMs: 400 }).play(async (stage) => {
+      await stage.keepWriting('n1');
+      fault(stage.world, 'n2', true);
+      waitsMs.push(Math.round((await stage.msUntilLeft('n1', 'n2')) / 100));
+    });
+  t.deepEqual(waitsMs, [4, 6]);
+});
+
+test('a round that one replica has refused does not wait for a silent one', (t) =>
+  new Stage().play(async (stage) => {
+    const [first, second] = [await stage.connect('n1'), await stage.connect('n2')];
+    await stage.msOf(first, ['INCR', 'number']);
+    await stage.keepWriting('n2');
+    stage.world.pause('n1');
+    await stage.pass(150);
+    // This ballot stands for a rival of which the next proposer has not heard.
+    const { replication, lamport } = stage.cluster.node('n3');
+    const { bytes, hash } = hashedKey('number', stage.cluster.topology ?? { hashSeed: 0, partitions: 1 });
+    const ballot = { counter: (lamport?.current ?? 0) + 1_000_000, node: 1, generation: 1 };
+    replication?.serial.acceptor.prepare(Namespace.key, hash, bytes, ballot, () => {});
+    const ms = await stage.msOf(second, ['INCR', 'number']);
+    t.true(ms < 100, `${ms} ms`);
+  }));
+
+for (const victim of ['n1', 'n3'])
+  test(`reads and scans do not ask ${victim} once it is silent`, (t) =>
+    new Stage().play(async (stage) => {
+      const connection = await stage.connect('n2');
+      await stage.keepWriting('n2');
+      stage.world.pause(victim);
+      await stage.msUntilLeft('n2', victim);
+      await stage.pass(20);
+      const reads = [['SCAN', '0'], ...['a', 'b', 'c', 'd', 'e', 'f'].map((key) => ['GET', key])];
+      for (const words of reads) t.true((await stage.msOf(connection, words)) < 40, `${words}`);
+    }));
+
+test('watches that begin during a short pause of a peer get no gap from it', (t) =>
+  new Stage().play(async (stage) => {
+    const subscribers: RedisConnection[] = [];
+    await stage.keepWriting('n2');
+    // The first watch waits for the peer, and the second takes over what is known of its log.
+    for (const [database, pauseMs] of [
+      [1, 170],
+      [2, 600],
+    ]) {
+      const subscriber = await stage.connect('n2');
+      subscribers.push(subscriber);
+      const paused = stage.pause('n1', pauseMs);
+      await stage.pass(pauseMs / 3);
+      t.true((await stage.msOf(subscriber, ['PSUBSCRIBE', `__keyspace@${database}__:*`])) < LONGEST_MS);
+      await paused;
+      await stage.pass(1500);
+    }
+    t.deepEqual(
+      subscribers.map(({ isClosed }) => isClosed),
+      [false, false],
+    );
+  }));
+
 test('a pause of its own makes a node leave nobody', (t) =>
   new Stage().play(async (stage) => {
     await stage.keepWriting('n1');
@@ -85,5 +153,37 @@ test('neither distance nor syncs of 200 ms move a key again and again', async (t
       const moves = stage.total('proposer_moves_total', { reason: 'unfit' });
       await addAtAll(20);
       t.is(stage.total('proposer_moves_total', { reason: 'unfit' }), moves);
+    });
+});
+
+/** The error codes of probes that are sent every 20 ms from now on. */
+async function probesOf(stage: Stage, node: string, cause: () => void): Promise<(string | undefined)[]> {
+  const client = new BareClient(stage.ports, { host: node, port: SIM_PORT });
+  const codes: (string | undefined)[] = [];
+  await stage.pass(100);
+  cause();
+  for (let count = 1; count <= 10; count++, await stage.pass(20)) {
+    const out = new OutgoingBuffer();
+    writeFrame(out, Opcode.ping, 0, count, 1000, 0, 0, Uint8Array.of(PROBE_BYTE));
+    client.expectRaw(count, ({ error }) => codes.push(error?.code));
+    client.sendRaw(out.bytes.slice(0, out.end));
+  }
+  return codes;
+}
+
+test('a node refuses probes once it is cut off, even at rest, or its disk stalls; not for a lost peer, or below format 8', async (t) => {
+  const cases = [
+    { fault: 'is cut off', victim: 'n1', first: [4, 6] },
+    { fault: 'is cut off', victim: 'n1', first: [4, 7], isResting: true },
+    { fault: 'has a hung disk', victim: 'n1', first: [6, 9] },
+    { fault: 'is cut off', victim: 'n2', first: [-1, -1] },
+    { fault: 'is cut off', victim: 'n1', first: [-1, -1], options: FORMAT_7 },
+  ];
+  for (const { fault, victim, first, isResting, options } of cases)
+    await new Stage(options).play(async (stage) => {
+      await (isResting ? stage.pass(REST_MS) : stage.keepWriting('n1'));
+      const codes = await probesOf(stage, 'n1', () => FAULTS[fault](stage.world, victim, true));
+      const at = codes.indexOf('unavailable');
+      t.true(codes.length === 10 && at >= first[0] && at <= first[1], `${victim} ${fault}: ${codes}`);
     });
 });

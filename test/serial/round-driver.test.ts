@@ -44,7 +44,7 @@ class DriverFixture {
           msUntilRivalHasFinished: () => 0,
         },
         machine: { pauses: () => false },
-        health: { isDiskHung: () => false, fullDisksAmong: () => 0 },
+        health: { isDiskStalled: () => false, fullDisksAmong: () => 0, stalledAmong: () => 0 },
         zones: { longLinkMs: 0 },
         deadlines: { hasPassed: () => false, isHung: () => false, presentIn: () => this.alive },
         reach: { pathsTo: () => ({ firstHops: [] }) },

@@ -75,17 +75,18 @@ for (const [kind, call] of Object.entries(CALLS) as [RequestKind, (db: Client) =
       t.true(longestMs < 4 * PROMPT_MS, `${longestMs} ms`);
     }));
 
-  for (const peer of [1, 2])
-    test(`${kind}: a request goes on at once when peer ${peer} of its coordinator dies`, (t) =>
+  for (const [peer, isDead] of [1, 2].flatMap((at) => [true, false].map((is) => [at, is] as const)))
+    test(`${kind}: a request goes on soon when peer ${peer} of its coordinator ${isDead ? 'dies' : 'freezes'}`, (t) =>
       withWarmClient(async (db, cluster) => {
         const beganMs = cluster.world.nowMs;
         delayPeers(cluster, 2);
         const answer = call(db);
         const nodes = await coordinatorAndPeers(cluster, kind);
         t.true((cluster.node(nodes[0]).replication?.pending ?? 0) > 0);
-        cluster.crash(nodes[peer], { powerLoss: false });
+        if (isDead) cluster.crash(nodes[peer], { powerLoss: false });
+        else cluster.world.pause(nodes[peer]);
         await answer;
-        t.true(cluster.world.nowMs - beganMs < PROMPT_MS, `${cluster.world.nowMs - beganMs} ms`);
+        t.true(cluster.world.nowMs - beganMs < (isDead ? 1 : 3) * PROMPT_MS, `${cluster.world.nowMs - beganMs} ms`);
       }));
 
   test(`${kind}: a request waits for its coordinator's late disk, and no longer`, (t) =>

@@ -1,5 +1,5 @@
 import { type BodyReader, capabilitiesOf, Opcode } from '@memdb/protocol';
-import { SWEEP_INTERVAL_MS } from '../../model/limits.js';
+import { SILENT_AFTER_MS, SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
@@ -51,7 +51,7 @@ export class Health {
   /** For how long the running sync of the log has taken; 0 without one. */
   syncMs = 0;
   /** The setting `cluster.silent_after`. */
-  silentAfterMs: number = THRESHOLDS.silentAfterMs;
+  silentAfterMs: number = SILENT_AFTER_MS;
   readonly peers: PeerRecords;
   readonly clock: PauseAwareClock = new PauseAwareClock(SWEEP_INTERVAL_MS);
   readonly #options: HealthOptions;

@@ -129,7 +129,7 @@ export class Cover {
       const at = (step + (set.selfIndex === -1 ? self : set.selfIndex)) % members.length;
       const link = links[members[at]];
       if ((asked & (1 << at)) !== 0 || link?.isUp !== true || !reachable(link.number)) continue;
-      const isWell = health.isResponsive(link.number) && !health.isDiskHung(link.number);
+      const isWell = health.isResponsive(link.number) && !health.isDiskStalled(link.number);
       const distance = link.distance + (isWell ? 0 : UNWELL_DISTANCE);
       const helps = needed === 0 ? isWell && !link.isLong : (needed & (1 << at)) !== 0;
       if (!helps || distance >= bestDistance) continue;

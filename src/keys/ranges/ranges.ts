@@ -425,6 +425,7 @@ export class Ranges implements RequestsInFlight {
     for (const ask of step.asks) {
       const roundTripMs = this.#options.links[ask.member]?.roundTrip.ms ?? 0;
       if (isWaiting(ask) && nowMs - ask.atMs > HEDGE_MS + 2 * roundTripMs) ask.state = 'late';
+      if (ask.state === 'late') this.#options.health.expect(ask.member);
     }
     this.#advance(step);
   }
@@ -439,7 +440,7 @@ export class Ranges implements RequestsInFlight {
     const { nowMs } = turn;
     const dueMs = dueAtMs - beganAtMs;
     const isSilent = nowMs - (links[member]?.heardMs ?? nowMs) >= 2 * dueMs;
-    if (isSilent || health.isSilent(member)) return false;
+    if (isSilent || health.isStalled(member)) return false;
     if (nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
     return nowMs - atMs < dueMs || health.reportOf(member)?.isBusy === true;
   }

@@ -12,6 +12,7 @@ import {
 } from '@memdb/protocol';
 import { isQuorum, quorumOf } from '../../cluster/epochs/quorum.js';
 import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import type { Health } from '../../cluster/health/health.js';
 import { type PeerAnswer, type RequestTerms, WHILE_REACHABLE } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { nearestFirst } from '../../cluster/links/peer-link.js';
@@ -49,6 +50,7 @@ export interface MissingPageFetcherOptions {
   readonly replies: Replies;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
+  readonly peers: Health['peers'];
   readonly reachable: (member: number) => boolean;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
@@ -97,7 +99,7 @@ export class MissingPageFetcher {
   /** The keys whose missing pages are being fetched, by key hash. */
   readonly #pulls: Map<number, KeyPagePull> = new Map();
   /** The pulls that have a request in flight. */
-  readonly #fetching: Set<KeyPagePull> = new Set();
+  readonly #fetching: Map<KeyPagePull, number> = new Map();
   /** By key hash. An entry outlives a pull that ends for want of a source. */
   readonly #lacking: Map<number, LackedKey> = new Map();
   readonly #pulled: Counter;
@@ -227,15 +229,20 @@ export class MissingPageFetcher {
       this.#storeDeferredPaxosState(hash, wanted);
       return;
     }
-    const [member] = wanted.sources;
+    const member = this.#answeringSourceOf(pull) ?? wanted.sources[0];
+    wanted.sources.unshift(...wanted.sources.splice(wanted.sources.indexOf(member), 1));
     const body = encodePageList({ hash, pages: absent.map((name) => ({ name, body: '' })) });
-    this.#fetching.add(pull);
+    this.#fetching.set(pull, member);
     links[member]?.requests.ask(Opcode.pageFetch, body, FETCH_TERMS, (answer) => {
-      if (!this.#fetching.has(pull)) return;
+      if (this.#fetching.get(pull) !== member) return;
       const isSourceGood = answer !== undefined && this.#onPages(hash, answer);
       this.#fetching.delete(pull);
       if (!isSourceGood && wanted.sources[0] === member) wanted.sources.shift();
     });
+  }
+
+  #answeringSourceOf({ wanted }: KeyPagePull): number | undefined {
+    return wanted.sources.find((member) => this.#isConnectedTo(member) && !this.#options.peers.of(member).isLeft);
   }
 
   #storeDeferredPaxosState(hash: number, { relayed }: IncompleteTree): void {
@@ -334,7 +341,9 @@ export class MissingPageFetcher {
   }
 
   sweep(): void {
-    const { store, turn, sets, reachable } = this.#options;
+    const { store, turn, sets, peers, reachable } = this.#options;
+    for (const [pull, member] of this.#fetching)
+      if (peers.of(member).isLeft && this.#answeringSourceOf(pull) !== undefined) this.#fetching.delete(pull);
     for (const [hash, key] of this.#lacking) {
       if (this.#pulls.has(hash) || !holdsForMajority(sets.ofHash(hash).members, reachable)) key.knownMs = turn.nowMs;
       else if (turn.nowMs - key.knownMs > OFFERED_AGAIN_MS) this.#lacking.delete(hash);

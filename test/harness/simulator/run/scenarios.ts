@@ -39,6 +39,7 @@ import { simulateRights } from './simulate-rights.js';
 import { simulateRoundlessReads } from './simulate-roundless-reads.js';
 import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
+import { simulateSilences } from './simulate-silences.js';
 import { simulateSlowHolders } from './simulate-slow-holders.js';
 import { simulateSlowPages } from './simulate-slow-pages.js';
 import { simulateSmallestSettings } from './simulate-smallest-settings.js';
@@ -71,6 +72,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['bursts', simulateBursts],
   ['duels', simulateDuels],
   ['half-failures', simulateHalfFailures],
+  ['silences', simulateSilences],
   ['every-call', simulateEveryCall],
   ['spreading', simulateSpreading],
   ['hedges', simulateHedges],

@@ -27,6 +27,7 @@ export interface SimClusterOptions {
   readonly seeds?: readonly string[];
   /** Default: 0, except for a sole initial member with further seeds. */
   readonly bootstrapWaitMs?: number;
+  readonly silentAfterMs?: number;
   readonly replicationFactor?: number;
   /** As a new cluster. By default the orders vary, as in one that was upgraded, so that a test finds a key for any first replica. */
   readonly hasOneOrder?: boolean;
@@ -376,6 +377,7 @@ export class SimCluster {
         seeds: seeds.map((seed) => ({ host: seed, port: SIM_PORT })),
         founders: initialMembers,
         bootstrapWaitMs: options.bootstrapWaitMs ?? (initialMembers === 1 && seeds.length > 1 ? 1500 : 0),
+        ...(options.silentAfterMs !== undefined && { silentAfterMs: options.silentAfterMs }),
         replicationFactor: options.replicationFactor ?? 3,
         hasOneOrder: options.hasOneOrder ?? false,
         partitions: options.partitions ?? 16,
