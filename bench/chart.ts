@@ -96,6 +96,46 @@ export function panelsOf(title: string, bars: readonly Bar[]): string {
   ].join('\n');
 }
 
+/** What the callers of one store have felt of one fault. */
+export interface Outage {
+  readonly fault: string;
+  readonly store: string;
+  readonly longestMs: Spread;
+  readonly failed: Spread;
+}
+
+const OUTAGES = { faultX: 10, barsX: 250, barsWidth: 290, gap: 10 };
+
+/** An SVG image with a bar for the longest call of each outage, which lasts for `limitMs` at most. MemDB's bars have the first color. */
+export function outagesChartOf(outages: readonly Outage[], limitMs: number): string {
+  const { faultX, barsX, barsWidth, gap } = OUTAGES;
+  const title = 'The longest call when one machine of three is lost';
+  const faults = [...new Set(outages.map(({ fault }) => fault))];
+  const bars = outages.flatMap(({ fault, store, longestMs, failed }, at) => {
+    const top = TOP + LINE * at + gap * faults.indexOf(fault);
+    const width = Math.max(1, Math.round((barsWidth * longestMs.median) / limitMs));
+    const time =
+      longestMs.median > 0.99 * limitMs ? `over ${limitMs / 1000} s` : `${(longestMs.median / 1000).toFixed(2)} s`;
+    const failures = failed.median === 0 ? 'no call failed' : `${Math.ceil(failed.median)} failed`;
+    const heading = `<text x="${faultX}" y="${top + 12}" font-weight="bold">${escaped(fault)}</text>`;
+    return [
+      ...(outages[at - 1]?.fault === fault ? [] : [heading]),
+      `<text x="${barsX - 8}" y="${top + 12}" text-anchor="end">${escaped(store)}</text>`,
+      `<rect x="${barsX}" y="${top}" width="${width}" height="${LINE - 5}" fill="${COLORS[store === 'MemDB' ? 0 : 2]}"/>`,
+      `<text x="${barsX + width + 8}" y="${top + 12}">${time}, ${failures}</text>`,
+    ];
+  });
+  const height = TOP + LINE * outages.length + gap * faults.length;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${height}" font-family="sans-serif" font-size="13">`,
+    `<title>${title}</title>`,
+    '<rect width="100%" height="100%" fill="#fff"/>',
+    `<text x="${barsX}" y="${TOP - 14}">${title}</text>`,
+    ...bars,
+    '</svg>\n',
+  ].join('\n');
+}
+
 function escaped(text: string): string {
   return text.replace(/[&<>]/g, (character) => `&#${character.charCodeAt(0)};`);
 }

@@ -9,6 +9,8 @@ export interface Fault {
   readonly dials?: readonly (readonly [from: number, to: number])[];
   readonly lostPercent?: number;
   readonly hungDisk?: number;
+  /** Nobody reaches these ports, and the servers that their peers dial there reach nobody. */
+  readonly cutOffPorts?: readonly number[];
 }
 
 const SLOW_SYNC = `
@@ -49,7 +51,7 @@ export class Saboteur {
   }
 
   /** Replaces the last fault. */
-  cause({ dials = [], lostPercent = 100, hungDisk }: Fault): void {
+  cause({ dials = [], lostPercent = 100, hungDisk, cutOffPorts = [] }: Fault): void {
     const ports = this.#ports;
     for (const server of ports.keys()) rmSync(this.#flagOf(server), { force: true });
     if (hungDisk !== undefined) writeFileSync(this.#flagOf(hungDisk), '');
@@ -59,6 +61,8 @@ export class Saboteur {
       ([from, to]) =>
         `ct mark ${ports[from]} meta l4proto tcp ct original proto-dst ${ports[to]} numgen random mod 100 <= ${lostPercent - 1} drop;`,
     );
+    for (const port of cutOffPorts)
+      drops.push(`ct mark ${port} drop;`, `meta l4proto tcp ct original proto-dst ${port} drop;`);
     const chain = (hook: string, rules: string[]): string =>
       `chain on_${hook} { type filter hook ${hook} priority 0; ${rules.join(' ')} }`;
     const input = `table ip faults\ndelete table ip faults\ntable ip faults {\n${chain('output', ['ct state new counter;', ...marks])}\n${chain('input', drops)}\n}\n`;

@@ -13,7 +13,11 @@ export function etcdVersion(): string | undefined {
  * Three etcd members on loopback, each with a directory of its own, with the settings that etcd comes with (a put is
  * answered when a majority has it on disk). Not pinned: three processes share all cores, as MemDB's three nodes do.
  */
-export async function startEtcd(children: Children, flags: readonly string[] = [], distance?: Distance): Promise<Peer> {
+export async function startEtcd(
+  children: Children,
+  flags: readonly string[] = [],
+  distance?: Distance,
+): Promise<Peer & { readonly peerPorts: readonly number[] }> {
   if (etcdVersion() === undefined) throw new Error('etcd is not on the PATH: apt-get install etcd-server');
   const clientPorts: number[] = [];
   const peerPorts: number[] = [];
@@ -39,7 +43,7 @@ export async function startEtcd(children: Children, flags: readonly string[] = [
   const stop = async (): Promise<void> => {
     await Promise.all(members.map((member) => children.stop(member)));
   };
-  return { ports: clientPorts, pids: members.map((member) => member.pid), stop };
+  return { ports: clientPorts, peerPorts, pids: members.map((member) => member.pid), stop };
 }
 
 async function isHealthy(port: number): Promise<boolean> {

@@ -29,7 +29,11 @@ export class SentinelGroup {
   }
 
   /** Replication and persistence have their defaults. With a `distance`, each zone has a server that syncs every write, and a Sentinel. */
-  static async start(children: Children, distance?: Distance): Promise<SentinelGroup> {
+  static async start(
+    children: Children,
+    distance?: Distance,
+    timeouts: Readonly<Record<string, number>> = SENTINEL_TIMEOUTS,
+  ): Promise<SentinelGroup> {
     const ports = await freePorts(2 * SERVERS);
     const group = new SentinelGroup(children, ports, distance);
     await distance?.open(ports);
@@ -40,7 +44,7 @@ export class SentinelGroup {
     }
     const monitor = [
       `sentinel monitor ${PRIMARY_NAME} ${primary} 2`,
-      ...Object.entries(SENTINEL_TIMEOUTS).map(([name, value]) => `sentinel ${name} ${PRIMARY_NAME} ${value}`),
+      ...Object.entries(timeouts).map(([name, value]) => `sentinel ${name} ${PRIMARY_NAME} ${value}`),
     ];
     for (const port of group.sentinelPorts)
       await group.add(port, [...monitor, `sentinel announce-port ${group.advertised(port)}`]);
@@ -57,6 +61,13 @@ export class SentinelGroup {
       this.running.get(port)?.process.kill('SIGKILL');
   }
 
+  /** The primary, and the Sentinel beside it. */
+  async machineOfPrimary(): Promise<{ pids: number[]; ports: number[] }> {
+    const at = this.serverPorts.indexOf(await this.primaryPort());
+    const ports = [this.serverPorts[at], this.sentinelPorts[at]];
+    return { ports, pids: ports.map((port) => (this.running.get(port) as Child).pid) };
+  }
+
   /** Returns its port. */
   async killPrimary(): Promise<number> {
     const port = await this.primaryPort();
@@ -68,7 +79,7 @@ export class SentinelGroup {
 
   async launch(port: number): Promise<void> {
     const args = [this.files.get(port) as string, ...(this.sentinelPorts.includes(port) ? ['--sentinel'] : [])];
-    const child = this.children.start('valkey-server', 'valkey-server', args);
+    const child = this.children.start('valkey-server', 'valkey-server', args, { peerPort: port });
     this.running.set(port, child);
     await untilReady(child, () => redisAnswers(port));
   }

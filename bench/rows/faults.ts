@@ -7,10 +7,12 @@ import { chosen } from '../choices.js';
 import type { Context, Part } from '../context.js';
 import { Burst, CountingConnection, encoded } from '../generators/burst.js';
 import { redisPassword } from '../generators/redis-opening.js';
+import { CONTENDERS } from '../peers/contenders.js';
 import { startEtcd } from '../peers/etcd.js';
 import { memdbMetric, withMemdb } from '../peers/memdb.js';
 import type { Fault } from '../saboteur.js';
 import { Saboteur } from '../saboteur.js';
+import { LOSSES, measureLostNodes } from './lost-node.js';
 
 const [CALM_MS, GRACE_MS, FAULT_MS, PAUSE_MS] = [6000, 3000, 13_000, 20];
 const DATABASE = 16;
@@ -33,7 +35,7 @@ const FAULTS: Readonly<Record<string, (p: number, a: number, b: number) => Fault
   lossy: (p, a, b) => ({ dials: [...bothWays(p, a), ...bothWays(p, b)], lostPercent: 20 }),
   'hung-disk': (p) => ({ hungDisk: p }),
 };
-const CHOICES = { loads: Object.keys(FAULTS) };
+const CHOICES = { loads: [...Object.keys(LOSSES), ...Object.keys(FAULTS)], peers: Object.keys(CONTENDERS) };
 
 function bothWays(one: number, other: number): [number, number][] {
   return [
@@ -53,32 +55,32 @@ interface Store {
 }
 
 export const faults: Part = {
-  about: 'a proposer whose links or disk fail in part, beside etcd; needs root, nftables and a C compiler',
+  about: 'a node that is lost, or fails in part, beside etcd and Valkey; needs root, nftables and a C compiler',
   choices: CHOICES,
   async measure(context) {
-    const names = chosen(context.options.choices, CHOICES, 'loads');
-    if (process.env.MEMDB_BENCH_OWN_NETWORK === undefined) return measureInOwnNetwork(context, names);
-    await measureMemdb(context, names);
-    // Go does not sync through the C library.
-    await measureEtcd(
-      context,
-      names.filter((name) => name !== 'hung-disk'),
+    const [names, peers] = (['loads', 'peers'] as const).map((option) =>
+      chosen(context.options.choices, CHOICES, option),
     );
+    if (process.env.MEMDB_BENCH_OWN_NETWORK === undefined) return measureInOwnNetwork(context, names, peers);
+    const [losses, partial] = [LOSSES, FAULTS].map((faults) => names.filter((name) => name in faults));
+    if (losses.length !== 0) await measureLostNodes(context, losses, peers);
+    if (partial.length !== 0 && peers.includes('memdb')) await measureMemdb(context, partial);
+    // Go does not sync through the C library.
+    const ofEtcd = partial.filter((name) => name !== 'hung-disk');
+    if (ofEtcd.length !== 0 && peers.includes('etcd')) await measureEtcd(context, ofEtcd);
   },
 };
 
-async function measureInOwnNetwork({ children, options, notes }: Context, names: readonly string[]): Promise<void> {
-  const file = join(children.directory, 'faults.json');
-  const words = [
-    ...process.argv.slice(0, 2),
-    'faults',
-    '--loads',
-    `${names}`,
-    '--keys',
-    `${options.keys ?? 300_000}`,
-    '--json',
-    file,
-  ];
+async function measureInOwnNetwork(
+  context: Context,
+  names: readonly string[],
+  peers: readonly string[],
+): Promise<void> {
+  const { children, options, notes } = context;
+  const [file, chart] = ['faults.json', 'faults.svg'].map((name) => join(children.directory, name));
+  const { rounds, directory, keys = 300_000 } = options;
+  const flags = Object.entries({ loads: names, peers, rounds, keys, directory, json: file, chart });
+  const words = [...process.argv.slice(0, 2), 'faults', ...flags.map(([name, value]) => `--${name}=${value}`)];
   const env = { ...process.env, MEMDB_BENCH_OWN_NETWORK: '1' };
   const child = spawn('unshare', ['--net', 'sh', '-c', 'ip link set lo up; exec "$0" "$@"', ...words], {
     env,
@@ -87,6 +89,7 @@ async function measureInOwnNetwork({ children, options, notes }: Context, names:
   const [code] = await once(child, 'exit');
   if (code !== 0) throw new Error(`the run in its network namespace ended with ${code}`);
   notes.push(...JSON.parse(readFileSync(file, 'utf8')).notes);
+  if (names.some((name) => name in LOSSES)) context.chart = readFileSync(chart, 'utf8');
 }
 
 function measureMemdb(context: Context, faults: readonly string[]): Promise<void> {
