@@ -90,7 +90,7 @@ test('a read stays with the first replica if it is at one, if its client writes 
     }
   }));
 
-test('a read at a slow replica neither sees a later write nor delays it, and misses no earlier one', (t) =>
+test('a read at a slow replica does not see a later write, and misses no earlier one', (t) =>
   withClient({ hasOneOrder: true }, async (db, cluster) => {
     const [first] = cluster.topology?.owners ?? [];
     const others = cluster.names.filter((name) => name !== cluster.nameOf(first));

@@ -1,3 +1,4 @@
+import { STAMP_WINDOW } from '@memdb/protocol';
 import test from 'ava';
 import {
   CLIENT_COUNTER_JUMP_MAX,
@@ -86,4 +87,13 @@ test('a client cannot move the clock beyond 2^52 or by more than 2^32 at a time'
   const high = leased(CLIENT_COUNTER_MAX - 10).clock;
   t.false(high.observeClientCounter(CLIENT_COUNTER_MAX));
   t.true(high.observeClientCounter(CLIENT_COUNTER_MAX - 1));
+});
+
+test('repeats raise the clocks of a cluster by one window a second, whichever nodes get them', (t) => {
+  let nowMs = 0;
+  const clocks = [0, 1, 2].map(() => new LamportClock({ start: 0, lease: () => {}, nowMs: () => nowMs }));
+  for (; nowMs < 1_000_000; nowMs += 100)
+    for (const clock of clocks)
+      while (clock.jumpTo(clock.current + STAMP_WINDOW)) for (const other of clocks) other.observe(clock.current);
+  t.is(Math.round(clocks[0].current / STAMP_WINDOW / 10), Math.round((1024 + 1000) / 10));
 });

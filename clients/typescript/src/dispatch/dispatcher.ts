@@ -272,9 +272,11 @@ export class Dispatcher implements OperationHandler {
         const caller = operation.prepared?.caller;
         if (isTooLateToRetry(operation, this.turn.nowMs())) continue;
         if (caller !== undefined) caller.onNodeLeft();
-        else if (operation.isRepeatable) sent.push(operation);
-        else this.#strand(operation);
+        else if (!operation.isRepeatable) this.#strand(operation);
+        // If the node that it has left was alive, it would be given up at each node in turn.
+        else if (!link.main.isSilent || operation.leftLink?.main.isSilent !== false) sent.push(operation);
       }
+      if (link.main.isSilent) for (const operation of sent) operation.leftLink ??= link;
       const unsent = link.queue.filter((operation) => this.#hasOtherNode(operation));
       for (const operation of unsent) operations.leaveQueue(operation);
       link.abandonAll(sent, () =>

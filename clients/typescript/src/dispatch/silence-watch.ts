@@ -8,13 +8,28 @@ import { Form } from '../request/operation.js';
 const TICKS = 6;
 /** A node is probed when a request has waited for so many. It is left after the rest. */
 const PROBE_TICKS = 2;
-/** A node that has paused lately gets twice as long as that pause. A longer one than this was a failure, and earns nothing. */
+/** A longer pause of one node was a failure, and earns it no patience. */
 const PAUSE_TICKS_MAX = 25;
 const PAUSE_HALF_LIFE_MS = 7000;
 /** A connection that has only long polls is probed once in so many ticks. */
 const IDLE_TICKS = 10;
 /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond at least. */
 const BYTES_PER_MS = 1000;
+
+/** The longest recent pause, which fades. A node gets twice as long. */
+class RecentPause {
+  #ticks = 0;
+  #endedAtMs = 0;
+
+  ticksAt(nowMs: number): number {
+    return this.#ticks * 0.5 ** ((nowMs - this.#endedAtMs) / PAUSE_HALF_LIFE_MS);
+  }
+
+  note(ticks: number, nowMs: number): void {
+    this.#ticks = Math.max(ticks, this.ticksAt(nowMs));
+    this.#endedAtMs = nowMs;
+  }
+}
 
 class Pulse {
   /** The connection's counts at the last tick. */
@@ -24,9 +39,7 @@ class Pulse {
   isProbed = false;
   /** When it was last probed. */
   probedAtMs = 0;
-  /** The longest recent pause, and when it ended. */
-  pauseTicks = 0;
-  pausedAtMs = 0;
+  readonly pause: RecentPause = new RecentPause();
 }
 
 export interface SilenceWatchOptions {
@@ -47,6 +60,8 @@ export class SilenceWatch {
   readonly #alarm: Alarm;
   readonly #watched: Set<Link> = new Set();
   readonly #pulses: WeakMap<Link, Pulse> = new WeakMap();
+  /** Of several nodes at once, so that its cause is the network. */
+  readonly #commonPause: RecentPause = new RecentPause();
   #isBusy = false;
 
   constructor(options: SilenceWatchOptions) {
@@ -101,16 +116,9 @@ export class SilenceWatch {
     const hasSpoken = chunks !== pulse.chunks || (pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes);
     pulse.chunks = chunks;
     pulse.pushedBytes = pushedBytes;
-    const pauseTicks = pulse.pauseTicks * 0.5 ** ((nowMs - pulse.pausedAtMs) / PAUSE_HALF_LIFE_MS);
     if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.canProbe))) pulse.silentTicks++;
-    else {
-      const ticks = pulse.silentTicks + PROBE_TICKS - link.roundTripMs / tickMs;
-      if (pulse.silentTicks !== 0 && ticks > pauseTicks && ticks <= PAUSE_TICKS_MAX) {
-        pulse.pauseTicks = ticks;
-        pulse.pausedAtMs = nowMs;
-      }
-      pulse.silentTicks = 0;
-    }
+    else if (pulse.silentTicks !== 0) this.#onPauseEnded(link, pulse, nowMs);
+    const pauseTicks = Math.max(pulse.pause.ticksAt(nowMs), this.#commonPause.ticksAt(nowMs));
     const travelTicks = Math.floor((2 * link.roundTripMs + bytes / BYTES_PER_MS) / tickMs);
     if (pulse.silentTicks >= Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS + travelTicks) {
       link.isSilent = link.main.isSilent = true;
@@ -119,6 +127,14 @@ export class SilenceWatch {
     const isIdle = hasLongPoll && nowMs - pulse.probedAtMs >= IDLE_TICKS * tickMs;
     if ((isOverdue || isIdle) && !pulse.isProbed && link.canProbe) this.#probe(link, pulse, nowMs);
     return pulse.isProbed || sentAtMs !== Number.POSITIVE_INFINITY;
+  }
+
+  #onPauseEnded(link: Link, pulse: Pulse, nowMs: number): void {
+    const ticks = pulse.silentTicks + PROBE_TICKS - link.roundTripMs / this.#tickMs;
+    pulse.silentTicks = 0;
+    if (ticks <= PAUSE_TICKS_MAX) pulse.pause.note(ticks, nowMs);
+    else if ([...this.#watched].some(({ main }) => main !== link.main && main.isSilent))
+      this.#commonPause.note(ticks, nowMs);
   }
 
   #probe(link: Link, pulse: Pulse, sentAtMs: number): void {
