@@ -1,6 +1,7 @@
 import { APPLICATION_MUTANTS } from './mutants-applications.js';
 import { ATOMIC_MUTANTS } from './mutants-atomic.js';
 import { BUCKET_MUTANTS } from './mutants-buckets.js';
+import { CHECKOUT_MUTANTS } from './mutants-checkouts.js';
 import { CLIENT_MUTANTS } from './mutants-client.js';
 import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
@@ -67,6 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CUSTODY_MUTANTS,
   ...CLIENT_MUTANTS,
   ...REPEAT_MUTANTS,
+  ...CHECKOUT_MUTANTS,
   ...GOSSIP_MUTANTS,
   ...COUNTER_MUTANTS,
   ...MOVE_MUTANTS,
