@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { MemDbError } from '@memdb/client';
+import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { clientOn, cutOff, failureOf, pass, withClient } from './support/client-stage.js';
 
@@ -145,3 +145,12 @@ for (const number of [0, 16])
       await Promise.all([append({ expiresAt: new Date(1000) }), append()]);
       t.like(await database.getVersion('b'), { value: '"x"', expiresAt: undefined });
     }));
+
+test('updates whose time ends while their write is refused fail with that refusal', async (t) => {
+  const refusal = new MemDbError('memory-full', 'The node is full.');
+  await withClient({}, async (db, cluster) => {
+    db.cas = () => pass(cluster, 150).then(() => Promise.reject(refusal));
+    const fates = many(8, () => fateOf(db.json<number>().update('a', next, { timeoutMs: 200 })));
+    t.deepEqual(await Promise.all(fates), Array(8).fill('memory-full'));
+  });
+});

@@ -216,3 +216,15 @@ test('below cluster format 8 a transaction has its released calls, and refuses t
     t.regex(await failureOf(refused), /^not-supported not-applied.*cluster format 8/);
     t.is(await shop.get('a'), '0');
   }));
+
+test('a watch reports the writes of a commit, and none of one that has failed', (t) =>
+  withClient({}, async (db) => {
+    const shop = db.database(16);
+    const watch = shop.watch({ from: 'now', collections: true });
+    await watch.next();
+    await t.throwsAsync(shop.transaction((tx) => [tx.list('never').pushLast('x'), tx.add('left', -1, { min: 0 })]));
+    await shop.transaction((tx) => [tx.list('jobs').pushLast('x'), tx.add('left', 2)]);
+    const keys: unknown[] = [];
+    for await (const { kind, key } of watch) if (kind === 'put' && keys.push(key) === 2) break;
+    t.deepEqual(keys.sort(), ['jobs', 'left']);
+  }));

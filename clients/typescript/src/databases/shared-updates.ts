@@ -187,9 +187,11 @@ export class SharedUpdates {
         else update.finish(run);
     } catch (thrown) {
       const { outcome, code } = thrown as MemDbError;
-      if (outcome === 'not-applied' && REFUSALS_OF_A_VALUE.has(code) && writers.length > 1)
-        line.most = Math.ceil(writers.length / 2);
-      else for (const update of writers) update.finish({ thrown });
+      const isSplit = outcome === 'not-applied' && REFUSALS_OF_A_VALUE.has(code) && writers.length > 1;
+      if (isSplit) line.most = Math.ceil(writers.length / 2);
+      for (const update of writers)
+        if (isSplit) update.refusal = thrown as MemDbError;
+        else update.finish({ thrown });
     }
     for (const update of writers) update.onWriteEnded(ports.clock.monotonicMs());
     return hasConflict;

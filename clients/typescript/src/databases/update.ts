@@ -33,6 +33,8 @@ export class Update {
   isSlow = false;
   /** A run that has ended after its round. It counts if the key still has the bytes that it got. */
   lateRun: UpdateRun | undefined;
+  /** Why a write that it shared was refused. The call fails with that if its time ends before it is tried alone. */
+  refusal: MemDbError | undefined;
   conflicts = 0;
   isEnded = false;
   readonly #work: UpdateWork<unknown>;
@@ -107,6 +109,7 @@ export class Update {
   #unfinishedError(): MemDbError {
     const { timeoutMs, signal, conflicts } = this;
     if (this.#state !== 'writing') {
+      if (this.refusal !== undefined && signal?.aborted !== true) return this.refusal;
       const waits = this.#state === 'waiting' && conflicts === 0;
       const reason = waits ? 'a read, or the earlier updates of its key, took too long' : undefined;
       return unfinishedError('update', { timeoutMs, signal, conflicts }, reason);
