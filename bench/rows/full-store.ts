@@ -6,11 +6,9 @@ import { type MemdbPeer, memdbMetric } from '../peers/memdb.js';
 
 /** Plain keys outside applications, and the two stores of an application. */
 export const STORES: readonly string[] = ['plain', 'main', 'redis'];
-export const VALUE_BYTES = 400;
-const VALUE = 'v'.repeat(VALUE_BYTES);
 /** An application at its very limit would refuse overwrites, and a burst needs some room too. */
 const APPLICATION_FILL = 0.97;
-const [CONNECTIONS, DEPTH] = [6, 100];
+const [CONNECTIONS, DEPTH, FILLING_DEPTH] = [6, 100, 500];
 /** This share of the keys is also deleted and expires, and twice that share of the writes goes to them. */
 const FLEETING_SHARE = 0.02;
 const TTL_MS = 2000;
@@ -21,13 +19,14 @@ export interface Plan {
   readonly settings: Readonly<Record<string, string>>;
   /** The data that is said to fit. */
   readonly bytes: number;
+  readonly value: string;
 }
 
 /** The rules of docs/reference/sizing.md. */
-export function planOf(machineBytes: number, store: string): Plan {
+export function planOf(machineBytes: number, store: string, valueBytes: number): Plan {
   const max = Math.floor((10 * (machineBytes / 2 ** 20 - 576)) / 11) * 2 ** 20;
   const bytes = Math.floor(store === 'plain' ? (4 * max) / 5 : (2 * max) / 3);
-  return { store, settings: { 'storage.max_memory': `${max}` }, bytes };
+  return { store, settings: { 'storage.max_memory': `${max}` }, bytes, value: 'v'.repeat(valueBytes) };
 }
 
 /** What a stretch of writes has met. */
@@ -92,15 +91,15 @@ export class FullStore {
 
   /** Adds keys up to this share of the plan. */
   async fill(share: number): Promise<Churn> {
-    const { store, bytes } = this.#plan;
+    const { store, bytes, value } = this.#plan;
     const wanted = share * bytes * (store === 'plain' ? 1 : APPLICATION_FILL);
     const metric = store === 'plain' ? 'memdb_live_bytes' : 'memdb_application_used_bytes';
     const next = (): Write => ({ key: keyOf(this.#keys++), kind: 'set' });
     const nodes = [...this.doors.ports.keys()];
     // The first half shows what a key takes.
-    await this.#write(next, () => this.#keys >= wanted / 2 / VALUE_BYTES, nodes);
+    await this.#write(next, () => this.#keys >= wanted / 2 / value.length, nodes, true);
     const keys = (wanted * this.#keys) / (await memdbMetric(this.#httpPort, metric));
-    return await this.#write(next, () => this.#keys >= keys, nodes);
+    return await this.#write(next, () => this.#keys >= keys, nodes, true);
   }
 
   /** Overwrites random keys. */
@@ -134,7 +133,13 @@ export class FullStore {
     throw new Error('the range is empty');
   }
 
-  async #write(next: () => Write, isOver: () => boolean, through: readonly number[]): Promise<Churn> {
+  async #write(
+    next: () => Write,
+    isOver: () => boolean,
+    through: readonly number[],
+    isFilling = false,
+  ): Promise<Churn> {
+    const depth = isFilling ? FILLING_DEPTH : DEPTH;
     const churn = new Churn();
     const doors = { ...this.doors, ports: through.map((node) => this.doors.ports[node]) };
     const open = (at: number) => CountingConnection.open(doors, at, 0, (text) => churn.onError(text));
@@ -143,17 +148,23 @@ export class FullStore {
     );
     const call = (write: Write) => this.#call(write).catch(({ code }: MemDbError) => churn.onError(code));
     const senders = [
-      ...connections.map((connection) => (writes: Write[]) => connection.send(writes.map(commandOf))),
-      ...Array.from({ length: CONNECTIONS }, () => (writes: Write[]) => Promise.all(writes.map(call))),
+      ...connections.map(
+        (connection) => (writes: Write[]) => connection.send(writes.map((write) => commandOf(write, this.#plan.value))),
+      ),
+      // Redis clients fill faster.
+      ...Array.from(
+        { length: isFilling && connections.length !== 0 ? 0 : CONNECTIONS },
+        () => (writes: Write[]) => Promise.all(writes.map(call)),
+      ),
     ];
     const beganMs = performance.now();
     await Promise.all(
       senders.map(async (send, at) => {
         while (!isOver() && connections[at]?.isOpen !== false) {
           const sentMs = performance.now();
-          await send(Array.from({ length: DEPTH }, next));
+          await send(Array.from({ length: depth }, next));
           churn.longestMs = Math.max(churn.longestMs, performance.now() - sentMs);
-          churn.writes += DEPTH;
+          churn.writes += depth;
         }
       }),
     );
@@ -164,7 +175,7 @@ export class FullStore {
 
   #call({ key, kind }: Write): Promise<unknown> {
     if (kind === 'delete') return this.#store.delete(key, PATIENT);
-    return this.#store.set(key, VALUE, kind === 'set' ? PATIENT : { ...PATIENT, ttlMs: TTL_MS });
+    return this.#store.set(key, this.#plan.value, kind === 'set' ? PATIENT : { ...PATIENT, ttlMs: TTL_MS });
   }
 }
 
@@ -172,7 +183,7 @@ function keyOf(number: number): string {
   return `key:${`${Math.floor(number)}`.padStart(12, '0')}`;
 }
 
-function commandOf({ key, kind }: Write): (string | Buffer)[] {
+function commandOf({ key, kind }: Write, value: string): (string | Buffer)[] {
   if (kind === 'delete') return encoded('DEL', key);
-  return kind === 'set' ? encoded('SET', key, VALUE) : encoded('SET', key, VALUE, 'PX', `${TTL_MS}`);
+  return kind === 'set' ? encoded('SET', key, value) : encoded('SET', key, value, 'PX', `${TTL_MS}`);
 }

@@ -13,6 +13,8 @@ import { type Churn, FullStore, planOf, STORES } from './full-store.js';
 
 const MiB: number = 2 ** 20;
 const CHOICES = { loads: STORES };
+/** An atomic database has most to copy if its values lie in its buckets. */
+const VALUE_BYTES: Readonly<Record<string, number>> = { plain: 1000, main: 1000, redis: 400 };
 const NODES = [0, 1, 2];
 const CATCH_UP_MS_MAX = 300_000;
 /** The heaviest bursts of `overload` that keep a gigabyte in flight at most: connections, depth, and bytes of a value. */
@@ -46,7 +48,7 @@ class Trial {
 
   async run(): Promise<void> {
     const { children, options } = this.#context;
-    const plan = planOf(options.memoryBytes, this.#store);
+    const plan = planOf(options.memoryBytes, this.#store, VALUE_BYTES[this.#store]);
     const limits = new MemoryLimits(options.memoryBytes);
     const nodes = {
       durability: 'sync',
@@ -77,13 +79,6 @@ class Trial {
       this.#report(memdb, name, () => store.churnDuring(work, through));
     await this.#report(memdb, 'filling', () => store.fill(1));
     await phase('overwrites', () => sleep(4 * phaseMs));
-    await phase('backup', () => this.#backUp(memdb));
-    // The first node is the likeliest proposer, but any does.
-    this.#running[0].process.kill('SIGKILL');
-    await this.#running[0].ended;
-    await phase('a dead node', () => sleep(1000 * (options.warmSeconds ?? 30)), [1, 2]);
-    await phase('catching up', () => this.#restart(memdb, 0), [1, 2]);
-    await phase('a new index', () => store.readRange());
     for (const [connections, depth, bytes] of BURSTS) {
       const value = Buffer.alloc(bytes, 'v');
       const command = (number: number) =>
@@ -95,6 +90,12 @@ class Trial {
       );
       if (burst.errors.size !== 0) this.#faults.push(`the burst had errors: ${burst.errorText}`);
     }
+    this.#running[0].process.kill('SIGKILL');
+    await this.#running[0].ended;
+    const outageMs = 1000 * (options.warmSeconds ?? 30);
+    await phase('a dead node and a backup', () => Promise.all([sleep(outageMs), this.#backUp(memdb)]), [1, 2]);
+    await phase('catching up', () => this.#restart(memdb, 0).then(() => sleep(phaseMs)), [1, 2]);
+    await phase('a new index', () => store.readRange());
   }
 
   async #backUp({ adminUrl }: MemdbPeer): Promise<void> {

@@ -10,7 +10,7 @@ import { redisCommand } from '../peers/redis-command.js';
 import { startValkey, valkeyUsedMemory } from '../peers/valkey.js';
 import { spread } from '../statistics.js';
 import { diskBytes, residentBytes, writtenBytes } from '../usage.js';
-import { FullStore, planOf, STORES, VALUE_BYTES } from './full-store.js';
+import { FullStore, planOf, STORES } from './full-store.js';
 import { ATOMIC_DATABASE, fillWith, pipelinesTo, pipelinesToValkey } from './pipelines.js';
 import { inRounds, type Side } from './rounds.js';
 import { rowOfFigures } from './row.js';
@@ -19,6 +19,7 @@ import { PLAIN_SET } from './workload-loads.js';
 const CHOICES = { loads: ['keys', ...STORES] };
 /** So many overwrites for each key come before the measured ones. */
 const [SETTLING_SHARE, MEASURED_SHARE] = [0.7, 0.5];
+const VALUE_BYTES = 400;
 const DEPTH = 64;
 const MEASURES = ['accounted', 'resident', 'disk'];
 /** How often memory and disk are looked at while the keys are overwritten. */
@@ -36,7 +37,7 @@ export const sizing: Part = {
 
 /** Fills a store to half of the node's limit, and then with all that fits the machine. */
 async function useOf({ children, options, notes, progress }: Context, name: string): Promise<void> {
-  const plan = planOf(options.memoryBytes, name);
+  const plan = planOf(options.memoryBytes, name, VALUE_BYTES);
   const setUp = async () => [{ settings: plan.settings, environment: {} }];
   const report = (line: string): void => {
     notes.push(line);
