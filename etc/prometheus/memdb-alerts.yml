@@ -40,7 +40,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left" }
       - alert: MemDbMemoryFilling
-        expr: (memdb_record_bytes{use="live"} + ignoring (use) memdb_index_bytes) / memdb_memory_max_bytes > 0.8 unless memdb_eviction_ceiling_bytes
+        expr: (memdb_record_bytes{use="live"} + ignoring (use) memdb_index_bytes) / memdb_memory_max_bytes >= 0.85 unless memdb_eviction_ceiling_bytes
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "the data of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of storage.max_memory, and nothing is evicted" }

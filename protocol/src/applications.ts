@@ -91,6 +91,8 @@ export interface ApplicationsReport extends WireApplications {
         readonly isEncrypted: boolean;
       }
     | undefined;
+  /** The live data for which this node would still have room with all applications at their limits. Absent if it evicts, or has no limit. */
+  readonly spareBytes?: number | undefined;
   /** Set if the limits do not fit this node. */
   readonly warning?: string | undefined;
 }

@@ -18,16 +18,20 @@ import {
   TOO_MANY_TOMBSTONES_MESSAGE,
 } from '../model/eviction-policy.js';
 import { isNearLimit, LIMIT_STATES } from '../model/limit-states.js';
+import { applicationBytesWithin, DATA_PER_LIMIT_BYTE, dataBytesWithin } from '../model/planned-shares.js';
 import type { Span } from '../model/span.js';
 import type { Telemetry } from '../ports/telemetry.js';
+import type { Turn } from '../ports/turn.js';
 import { oomErrorsOf, refusedRangesOf } from '../requests/refusal-counters.js';
 import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
 import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
 import { CLOSED_AFTER_ATTEMPT, ClosedDatabases } from './closed-databases.js';
+import { RepeatedRefusals } from './repeated-refusals.js';
 
 export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
   readonly telemetry: Telemetry;
+  readonly turn: Turn;
 }
 
 /**
@@ -39,8 +43,6 @@ export type WriteKind = 'value' | 'no-value' | 'repeat' | 'add' | 'bounded-add';
 
 /** The databases that evict take this share of what the rest of their application leaves, so that plain writes find room. */
 const EVICTING_SHARE = 0.9;
-/** The limits fit a node if they leave the rest of its memory for checkpoints and compaction. */
-const FITTING_SHARE = 0.5;
 /** Hashing may give a node this much more than its share, which is no reason to warn. */
 const HASHING_SLACK = 1 / 16;
 
@@ -48,6 +50,8 @@ const HASHING_SLACK = 1 / 16;
 const CROWDING_SHARE_MIN = 1 / 64;
 /** The share of its limit that the tombstones of a full application may take on one node. */
 const TOMBSTONE_SHARE = 1 / 8;
+/** For so long after the scan has found one of its values expired, an application is taken to have more. */
+const EXPIRING_FOR_MS = 3000;
 
 const SCRATCH_ENTRIES = new CounterEntryList();
 
@@ -62,6 +66,7 @@ const APPLICATION_REMOVED: ReplyError = refusal(
 /** Says how much more each application may store, and what must make room for it (docs/design/applications.md#the-limit). */
 export class ApplicationLimits {
   readonly #closed: ClosedDatabases = new ClosedDatabases();
+  readonly #repeated: RepeatedRefusals = new RepeatedRefusals();
   readonly #options: ApplicationLimitsOptions;
   readonly #usage: ApplicationUsage;
   readonly #namesWithGauges: Set<string> = new Set();
@@ -120,9 +125,20 @@ export class ApplicationLimits {
     const { memoryBytesMax } = this.#options.store.bounds;
     if (this.#byName.size === 0 || memoryBytesMax === 0) return undefined;
     const bytes = this.#bytesWhenFull;
-    if (bytes <= FITTING_SHARE * memoryBytesMax) return undefined;
+    const fitting = applicationBytesWithin(memoryBytesMax);
+    if (bytes <= fitting) return undefined;
     const remedy = this.#isUneven ? 'spread them with memdb rebalance' : 'lower them, or add memory or nodes';
-    return `the limits of the applications add up to ${showBytes(bytes)} on this node, over half of its storage.max_memory of ${showBytes(memoryBytesMax)}, so one can fill it for all: ${remedy}`;
+    return `the limits of the applications add up to ${showBytes(bytes)} on this node, and only ${showBytes(fitting)} fits its storage.max_memory of ${showBytes(memoryBytesMax)}, so one can fill it for all: ${remedy}`;
+  }
+
+  /** The live data for which this node would still have room with all applications at their limits; undefined if it sets no bound. */
+  get spareBytes(): number | undefined {
+    const { bounds, evicts, liveBytes, nameTreeBytes } = this.#options.store;
+    if (bounds.memoryBytesMax === 0 || evicts) return undefined;
+    const used = [...this.#byName.values()].reduce((sum, { total }) => sum + total, 0);
+    const otherBytes = Math.max(0, liveBytes - nameTreeBytes - DATA_PER_LIMIT_BYTE * used);
+    const planned = DATA_PER_LIMIT_BYTE * Math.max(used, this.#bytesWhenFull) + nameTreeBytes + otherBytes;
+    return Math.max(0, Math.floor(dataBytesWithin(bounds.memoryBytesMax) - planned));
   }
 
   /** What this node would hold if all applications grew to their limits: in database 0 of their Redis stores, or in their main stores. */
@@ -191,27 +207,44 @@ export class ApplicationLimits {
     if (tally === undefined) return undefined;
     if (kind === 'no-value') return this.#refusalOfTombstone(tally, hash, view, start, length);
     const refusal = this.#refusalOfGrowth(tally, isLimited);
-    const goesOn = refusal?.code === 'memory-full' && kind === 'bounded-add';
-    return goesOn && this.#isRunningLimiter(hash, view, start, length) ? undefined : refusal;
+    if (refusal !== APPLICATION_FULL) return refusal;
+    const goesOn = kind === 'bounded-add' && this.#isRunningLimiter(hash, view, start, length);
+    return goesOn ? undefined : this.#refusalAtLimit(tally, hash);
   }
 
-  /** Why a proposer must not let a command grow this key. Hot path. */
-  refusalOfGrowth({ view, start, length }: Span): ReplyError | undefined {
+  /** Whether a proposer may let a command grow this key. Hot path. */
+  mayGrow({ view, start, length }: Span): boolean {
     const tally = this.#options.store.applications.ownerOf(false, view, start, length);
-    return tally && this.#refusalOfGrowth(tally, true);
+    return tally === undefined || this.#refusalOfGrowth(tally, true) === undefined;
+  }
+
+  /** What to tell the caller of a command that may not. */
+  refusalOfGrowth({ view, start, length }: Span, hash: number): ReplyError | undefined {
+    const tally = this.#options.store.applications.ownerOf(false, view, start, length);
+    if (tally === undefined) return undefined;
+    const refusal = this.#refusalOfGrowth(tally, true) ?? APPLICATION_FULL;
+    return refusal === APPLICATION_FULL ? this.#refusalAtLimit(tally, hash) : refusal;
   }
 
   #refusalOfGrowth(tally: ApplicationTally, isLimited: boolean): ReplyError | undefined {
-    const { store } = this.#options;
-    const { removal, limitBytes, eviction } = tally.application;
+    const { removal, limitBytes } = tally.application;
     if (removal !== Removal.none) return APPLICATION_REMOVED;
     if (!isLimited || this.#usage.usedBy(tally) < limitBytes) return undefined;
     // A restore brings back all that the application had, which may have been a little more.
-    if (isRestoring(tally.application)) return undefined;
-    const mayShrink = store.tombstones + store.expired.count + tally.forgettable.total !== 0;
-    return eviction === 'noeviction' && this.#usage.isReplicaOfAll && !mayShrink
-      ? APPLICATION_STAYS_FULL
-      : APPLICATION_FULL;
+    return isRestoring(tally.application) ? undefined : APPLICATION_FULL;
+  }
+
+  /** A client repeats the write unless the refusal is lasting: what the nodes free within seconds would leave the application full. */
+  #refusalAtLimit(tally: ApplicationTally, hash: number): ReplyError {
+    const { store, turn } = this.#options;
+    const purged = store.applications.isPurgeBlocked ? 0 : tally.deleted.total;
+    const forgotten = tally.needsForgetting ? tally.forgettable.total : 0;
+    // Extrapolates from this node's partitions to the cluster.
+    const freed = ((purged + forgotten) * this.#usage.usedBy(tally)) / Math.max(1, tally.total);
+    const isExpiring = turn.nowMs - tally.expiredFoundMs < EXPIRING_FOR_MS;
+    if (isExpiring || this.#unevictableBytes(tally) - freed < tally.application.limitBytes) return APPLICATION_FULL;
+    const isSure = this.#usage.isReplicaOfAll || this.#repeated.confirms(hash, turn.nowMs);
+    return isSure ? APPLICATION_STAYS_FULL : APPLICATION_FULL;
   }
 
   /** A limiter goes on in a full application, while its register is no larger than one time to live makes it. */

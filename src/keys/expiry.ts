@@ -18,11 +18,14 @@ const EXPIRY_COUNT_SLOTS_PER_TICK = 256;
 
 /**
  * An application's expired values earn faster scans, up to this rate, however many keys its neighbours have. Those of a whole limit earn
- * so many passes, so that they take about an eighth of it.
+ * so many passes, so that they take about an eighth of it. Outside applications, half of `max_memory` counts as the limit.
  */
 const EARNED_SLOTS_PER_TICK_MAX = 32_768;
 const PASSES_PER_EXPIRED_LIMIT = 8;
 const SLOTS_PER_KEY = 2;
+
+/** Large expired values are deleted early once live data, which includes them, takes this share of `max_memory`. */
+const FILLING_SHARE = 0.6;
 
 /** After this time any replica deletes a plain value, since the first one may run and yet not work. */
 const FIRST_REPLICA_MS = 3000;
@@ -69,7 +72,9 @@ export class Expiry {
   /** A node at rest does several `ticks` at once. */
   tick(ticks = 1): void {
     const { store, turn, isPurgeBlocked, isAdmitted } = this.#options;
-    const isShort = store.isShortOfMemory;
+    const isShort =
+      store.isShortOfMemory || store.liveBytes > FILLING_SHARE * (store.bounds.memoryBytesMax || Infinity);
+    store.applications.isPurgeBlocked = isPurgeBlocked();
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
     const earned = Math.min(Math.floor(this.#earnedSlots), EARNED_SLOTS_PER_TICK_MAX);
     const slots = isWatched || store.isNearLimits ? EXPIRY_SCAN_SLOTS_PER_TICK : ticks * EXPIRY_COUNT_SLOTS_PER_TICK;
@@ -78,6 +83,7 @@ export class Expiry {
     for (const record of store.expired.scanForExpired(slots + earned, turn.wallMs)) {
       const { segment, offset, bytes } = record;
       const owner = store.applications.ownerOfRecord(segment.view, offset);
+      if (owner !== undefined) owner.expiredFoundMs = turn.nowMs;
       const isWanted =
         (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) ||
         (isWatched && segment.kindAt(offset) === RecordKind.serial) ||
@@ -97,7 +103,7 @@ export class Expiry {
 
   /** Returns how many it has deleted. */
   #delete(records: readonly ExpiredRecord[], owner: ApplicationTally | undefined, most: number): number {
-    const { turn, remover, hashSeed } = this.#options;
+    const { store, turn, remover, hashSeed } = this.#options;
     let deleted = 0;
     for (const { segment, offset, bytes: size, expiredAtMs } of records) {
       if (deleted === most) break;
@@ -109,16 +115,17 @@ export class Expiry {
       if (outcome === 'no-capacity') break;
       if (outcome === 'skipped') continue;
       deleted++;
-      if (owner !== undefined) this.#earn(size, owner);
+      const limitBytes = owner?.application.limitBytes ?? store.bounds.memoryBytesMax / 2;
+      if (limitBytes !== 0) this.#earn(size, limitBytes);
     }
     return deleted;
   }
 
   /** The other replicas delete as much as this one does. */
-  #earn(bytes: number, { application }: ApplicationTally): void {
+  #earn(bytes: number, limitBytes: number): void {
     const { store, sets } = this.#options;
     const pass = SLOTS_PER_KEY * (store.keys + store.tombstones);
-    const passes = (PASSES_PER_EXPIRED_LIMIT * sets.replicationFactor * bytes) / Math.max(1, application.limitBytes);
+    const passes = (PASSES_PER_EXPIRED_LIMIT * sets.replicationFactor * bytes) / limitBytes;
     this.#earnedSlots = Math.min(pass, this.#earnedSlots + passes * pass);
   }
 }

@@ -53,6 +53,7 @@ export function reportApplications(
     granted: grantedBy(keys),
     redis: redis?.advertised,
     redisPorts: redis?.advertisedPorts,
+    spareBytes: applications.spareBytes,
     warning: applications.warning,
   };
 }

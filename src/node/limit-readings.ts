@@ -1,6 +1,7 @@
 import { type LimitReport, Role } from '@memdb/protocol';
 import { MEMORY_BYTES_MAX } from '../config/processes.js';
 import { showBytes } from '../model/byte-text.js';
+import { SHORT_OF_MEMORY_SHARE } from '../model/limits.js';
 import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
@@ -18,12 +19,16 @@ export interface ResourceLimitUsage extends Pick<LimitReport, 'name' | 'unit' | 
   readonly refusal?: 'memory-full' | 'storage-full' | undefined;
   /** The limit counts as nearly reached when less than this amount remains, however large the limit is. */
   readonly leftMin?: number;
+  /** The share from which it is near, if not the usual one. */
+  readonly nearShare?: number;
 }
 
 /** The components of a node whose resource usage is checked against limits. */
 export interface ComponentsWithLimits {
   readonly store: Store;
   readonly evicts: boolean;
+  /** How many processes the server has. */
+  readonly processes: number;
   readonly disk: Disk | undefined;
   readonly process: HostProcess | undefined;
   readonly server: Server;
@@ -36,6 +41,8 @@ export interface ComponentsWithLimits {
  * compaction needs space.
  */
 const FREE_DISK_WARNING_BYTES = 1e9;
+/** The share of `storage.max_memory` that a container or machine should have free beyond it. */
+const FREE_SHARE_MIN: number = 1 / 32;
 const EVICTION_INSUFFICIENT_MESSAGE =
   'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
 
@@ -70,6 +77,7 @@ function memory({ store, evicts }: ComponentsWithLimits): ResourceLimitUsage | u
   return {
     ...{ name: 'max_memory', unit: 'bytes', used, max, evicts },
     subject: `storage.max_memory (${showBytes(max)})`,
+    nearShare: SHORT_OF_MEMORY_SHARE,
     remedy: adviceForFullStorage(evicts, 'reload'),
     isFull: store.unusedBytes !== 0 && store.wouldExceedMemoryLimit(averageRecordBytes),
     refusal: store.isShortOfMemory && !store.isFull ? 'memory-full' : undefined,
@@ -120,11 +128,29 @@ function disk({ store, disk }: ComponentsWithLimits): ResourceLimitUsage | undef
   };
 }
 
-function readContainerMemoryLimit({ process }: ComponentsWithLimits): ResourceLimitUsage | undefined {
+/**
+ * The dead records of a node that rests near `storage.max_memory` are no reason to warn of the memory around it, as long as that has
+ * `freeBytes` enough for the node to reach its limit.
+ */
+function harmlessBytes({ bounds, accountedBytes, liveBytes }: Store, freeBytes: number): number {
+  const max = bounds.memoryBytesMax;
+  const isSafe = max !== 0 && freeBytes > Math.max(0, max - accountedBytes) + FREE_SHARE_MIN * max;
+  return isSafe ? Math.max(0, accountedBytes - liveBytes) : 0;
+}
+
+function readContainerMemoryLimit({ store, process, processes }: ComponentsWithLimits): ResourceLimitUsage | undefined {
   const memory = process?.containerMemory();
   if (memory === undefined) return undefined;
+  // The other processes are taken to be like this one.
+  const harmless = processes * harmlessBytes(store, (memory.limitBytes - memory.usedBytes) / processes);
   return {
-    ...{ name: 'container', unit: 'bytes', used: memory.usedBytes, max: memory.limitBytes, evicts: false },
+    ...{
+      name: 'container',
+      unit: 'bytes',
+      used: Math.max(0, memory.usedBytes - harmless),
+      max: memory.limitBytes,
+      evicts: false,
+    },
     subject: `the memory limit of the container (${showBytes(memory.limitBytes)})`,
     remedy: 'the kernel ends the node there; raise it, or lower storage.max_memory',
     isFull: false,
@@ -132,12 +158,13 @@ function readContainerMemoryLimit({ process }: ComponentsWithLimits): ResourceLi
 }
 
 /** As with the disk, what other programs use is no part of the limit. */
-function readMachineMemory({ process }: ComponentsWithLimits): ResourceLimitUsage | undefined {
+function readMachineMemory({ store, process, processes }: ComponentsWithLimits): ResourceLimitUsage | undefined {
   const available = process?.availableBytes();
   if (process === undefined || available === undefined) return undefined;
-  const used = process.residentBytes();
+  const resident = process.residentBytes();
+  const used = Math.max(0, resident - harmlessBytes(store, available / processes));
   return {
-    ...{ name: 'machine', unit: 'bytes', used, max: used + available, evicts: false },
+    ...{ name: 'machine', unit: 'bytes', used, max: resident + available, evicts: false },
     subject: 'the memory of the machine',
     remedy: 'the node is swapped out or ended there; add memory, or set a lower storage.max_memory',
     isFull: false,

@@ -67,7 +67,16 @@ export class ResourceLimitMonitor {
     }
   }
 
-  #computeLimitState({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: ResourceLimitUsage): LimitState {
+  #computeLimitState({
+    name,
+    used,
+    max,
+    evicts,
+    isFull,
+    refusal,
+    leftMin = 0,
+    nearShare = NEAR_LIMIT_WARNING_FRACTION,
+  }: ResourceLimitUsage): LimitState {
     const before = this.#lastReportByLimit.get(name)?.state ?? 'ok';
     if (refusal !== undefined && this.#failures.total(refusal) > this.#refusedWriteTotalsByCode[refusal][0])
       return 'reached';
@@ -75,7 +84,8 @@ export class ResourceLimitMonitor {
     if (evicts) return isFull && (this.#isLogIdle || before === 'reached') ? 'reached' : 'ok';
     if (isFull) return 'reached';
     const fraction = before === 'ok' ? NEAR_LIMIT_WARNING_FRACTION : WARNING_CLEARED_FRACTION;
-    return used >= max * fraction || max - used < (leftMin * NEAR_LIMIT_WARNING_FRACTION) / fraction ? 'near' : 'ok';
+    const share = fraction + (nearShare - NEAR_LIMIT_WARNING_FRACTION);
+    return used >= max * share || max - used < (leftMin * NEAR_LIMIT_WARNING_FRACTION) / fraction ? 'near' : 'ok';
   }
 
   #registerLimitGauges(name: string): void {

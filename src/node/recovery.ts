@@ -87,8 +87,7 @@ function registerCapacityGauges({ disk, telemetry }: NodeOptions, { bounds }: St
     const help = 'Bytes that the file system of the data directory has left.';
     telemetry.gauge('disk_free_bytes', help, () => freeBytesOf(disk));
   }
-  if (bounds.memoryBytesMax > 0)
-    telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => bounds.memoryBytesMax);
+  telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => bounds.memoryBytesMax || undefined);
 }
 
 /**

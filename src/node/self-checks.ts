@@ -29,7 +29,7 @@ export class SelfChecks {
 
   constructor(
     node: NodeState,
-    { timers, telemetry, disk, process, config, keys }: NodeOptions,
+    { timers, telemetry, disk, process, config, keys, part }: NodeOptions,
     clock: MajorityClock,
     { store, failures }: NodeComponents,
     ports: Pick<ComponentsWithLimits, 'server' | 'redis' | 'connectionsMax'>,
@@ -39,7 +39,7 @@ export class SelfChecks {
     this.#keys = keys;
     this.#clock = clock;
     this.failures = failures;
-    this.#componentsWithLimits = { ...ports, store, evicts, disk, process };
+    this.#componentsWithLimits = { ...ports, store, evicts, disk, process, processes: part?.processes ?? 1 };
     this.limits = new ResourceLimitMonitor(this.#componentsWithLimits, failures, telemetry);
     this.purges = new BlockedPurgeForecast(telemetry);
     this.address = new AddressReachabilityCheck(node, telemetry);

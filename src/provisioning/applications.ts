@@ -34,6 +34,7 @@ import { findFreeRange, requireFreeName } from './free-place.js';
 import { readConnections } from './open-connections.js';
 import { redisEndpointOf, redisUrl } from './redis-url.js';
 import { keepsDatabases, resized } from './resize.js';
+import { type SpareRoom, spareRoomOf } from './spare-room.js';
 import { keyToTakeOver, requireTakeOver, takeOverWarnings } from './take-over.js';
 
 export interface ApplicationsOptions extends RegistryOptions {
@@ -59,6 +60,8 @@ export interface NewApplicationSettings extends ApplicationSettings {
 type OldConnection = Pick<OpenConnection, 'address' | 'node' | 'protocol' | 'clientName' | 'idleMs'>;
 export type Described = ApplicationSummary & {
   readonly warnings: string[];
+  /** How much more fits the cluster, if its nodes have a limit. */
+  readonly room?: SpareRoom;
   /** At the end of a rotation and during one: the connections that use the earlier secret. */
   readonly oldConnections?: OldConnection[];
 };
@@ -313,7 +316,10 @@ export function warningsOf({ newest, byNode, absent }: RegistryView): string[] {
 
 function describe(name: string, view: RegistryView): Described {
   const held = findApplication(view, name) ?? requireApplication(view, name);
-  return { ...summarizeApplication(held, view.newest), warnings: warningsOf(view) };
+  // A node that is behind does not know the new limits yet.
+  const current = [...view.byNode.values()].filter(({ revision }) => revision === view.newest.revision);
+  const room = spareRoomOf(current, view.topology);
+  return { ...summarizeApplication(held, view.newest), warnings: warningsOf(view), ...(room && { room }) };
 }
 
 export function beingRemoved(name: string, { absent }: RegistryView): CliError {

@@ -41,7 +41,11 @@ function peakOfSteps(
 ): Peak | undefined {
   const tables = steps.map(preferenceListsOf);
   const heldBy = (node: number, step: number): number[] => heldDuring(tables, node, step);
-  const answered = [...reports].flatMap(([node, report]) => (report === undefined ? [] : { node, ...report }));
+  const answered = [...reports].flatMap(([node, report]) => {
+    // A node with a limit keeps dead records up to it, and those do not move.
+    const liveBytes = report?.limits.find(({ name }) => name === 'max_memory')?.used;
+    return report === undefined ? [] : { node, ...report, accountedBytes: liveBytes ?? report.accountedBytes };
+  });
   const ofDatabases = new Float64Array(steps[0].partitions);
   for (const { database, bytes } of newestAtomicDatabases(
     answered.flatMap(({ atomicDatabases = [] }) => atomicDatabases),

@@ -76,6 +76,8 @@ test('init refuses bad input before it writes anything', async (t) => {
     'fd00::1 fd00:0::1': /named twice/,
     'db1=a db2': /db2 has none/,
     'db1=': /the zone in/,
+    'db1 --machine-memory 512MiB': /must be a size of 647MiB or more/,
+    'db1 --machine-memory 4GiB --memory 2GiB': /cannot be used with/,
     'db1 --memory lots': /max_memory = "lots" must be/,
     'db1 --name a"b': /cluster.name/,
     '--add db1': /the folder that memdb init wrote/,
@@ -91,7 +93,7 @@ test('init refuses bad input before it writes anything', async (t) => {
 
 test('init overwrites nothing, and an added machine is no founder', async (t) => {
   const { init, files, config } = newFolder(t);
-  t.regex((await init('db1=a db2=b --ipv6')).text, /without --memory.*three machines.*three zones/s);
+  t.regex((await init('db1=a db2=b --ipv6')).text, /without --machine-memory.*three machines.*three zones/s);
   const before = files();
   for (const line of ['db9', '--add db3=c db1=a']) t.regex((await init(line)).text, /nothing is overwritten/);
   t.regex((await init('--add db3')).text, /db3 has none/);
@@ -159,4 +161,16 @@ test('a new authority keeps the access keys of the cluster', async (t) => {
   t.regex(text, /appended to the ca.pem of every machine.*memdb install db1\n$/s);
   t.is(next.files()['db1/keys.toml'], lost.files()['keys.toml']);
   t.not(next.files()['ca.pem'], lost.files()['ca.pem']);
+});
+
+test('init derives the limit from the memory of a machine, and says what fits', async (t) => {
+  const { init, config } = newFolder(t);
+  t.regex((await init('db1 db2 db3 --machine-memory 4GiB')).text, /limits of 2\.08 GiB together, or for 2\.50? GiB/);
+  await init('--add db4');
+  await init('--add db5 --machine-memory 8Gi');
+  t.regex((await init('--add db6 --machine-memory 64GiB')).text, /raise node\.processes/);
+  t.deepEqual(
+    ['db1', 'db4', 'db5', 'db6'].map((host) => config(host).storage.memoryBytesMax / 2 ** 20),
+    [3200, 3200, 6923, 16_384],
+  );
 });

@@ -103,7 +103,7 @@ test.serial('after memdb rebalance, twelve nodes hold four applications of which
   t.deepEqual([await warnings(), lostKeys()], [[], []]);
   for (const { first } of applications) t.is(await settle(options.client.database(first).get('k24')), value);
   t.regex((await memdb('rebalance')).text, /nothing moves/);
-  t.not((await settle(operator.create('fifth', { memory: '1MiB' }))).warnings.length, 0);
+  t.not((await settle(operator.create('fifth', { memory: '3MiB' }))).warnings.length, 0);
 });
 
 test.serial('a rebalance tells an abort from applications that have changed in its last step', async (t) => {

@@ -32,7 +32,7 @@ test('volatile-lru gives up the keys with an expiry, and then says why it is out
   t.is(await fill(stage, 'cache', 50, 'EX', '1000'), undefined);
   t.regex(`${await fill(stage, 'job', 300)}`, /^-OOM .*volatile-lru/);
   const [info, deleted] = await stage.call('n1', ['INFO'], ['DEL', 'job0', 'job1', 'job2', 'job3', 'job4']);
-  t.regex(`${info}`, /maxmemory_policy:volatile-lru.*evicted_keys:50\r.*db16:keys=1\d\d,expires=0/s);
+  t.regex(`${info}`, /maxmemory_policy:volatile-lru.*evicted_keys:50\r.*db16:keys=2[56]\d,expires=0/s);
   t.is(deleted, ':5\r\n');
   t.is(await fill(stage, 'job', 1), undefined);
 });
@@ -44,7 +44,7 @@ test('an idle atomic database evicts for its fullest replica, the oldest keys fi
   Object.assign(stage.cluster.node('n3').store?.bounds ?? {}, { memoryBytesMax: 1_200_000 });
   await pass(stage, 1000);
   const [size, recent, old] = await stage.call('n1', ['DBSIZE'], ['EXISTS', 'k0', 'k99'], ['EXISTS', 'k1', 'k2']);
-  t.regex(`${size}`, /^:[45]\d\r/);
+  t.regex(`${size}`, /^:[67]\d\r/);
   t.deepEqual([recent, old], [':2\r\n', ':0\r\n']);
 });
 

@@ -114,7 +114,7 @@ staged(
 );
 
 staged('limits that do not fit a node get a warning', { memoryBytesMax: 2 ** 24 }, async (t, stage) => {
-  t.deepEqual((await operatorOf(stage).create('a', { memory: '8MiB' })).warnings, []);
+  t.deepEqual((await operatorOf(stage).create('a', { memory: Math.floor(2 ** 25 / 3) })).warnings, []);
   t.regex((await operatorOf(stage).create('b', SMALL)).warnings[0], /add up to/);
 });
 

@@ -16,7 +16,11 @@ for (const [limit, options] of Object.entries({
     )
       keys++;
     const beganMs = world.nowMs;
-    for (const write of [() => db.set('more', value), () => db.cas('more', undefined, value)]) {
+    for (const write of [
+      () => db.set('more', value),
+      () => db.cas('more', undefined, value),
+      ...(limit === 'max_memory' ? [1, 2] : []).map((at) => () => db.hash(`cart${at}`).set('tea', value + value)),
+    ]) {
       const error = (await t.throwsAsync(write)) as MemDbError;
       t.like(error, { code: 'memory-full', isLasting: true, retryable: true, outcome: 'not-applied' });
       t.notRegex(error.message, /tried|waiting/);

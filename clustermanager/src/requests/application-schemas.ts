@@ -19,6 +19,10 @@ const oldConnections = z
   )
   .optional()
   .describe('during a rotation and at its end: the connections that use the earlier secret');
+const room = z
+  .object({ limitBytes: z.number(), plainBytes: z.number() })
+  .optional()
+  .describe('how much more fits the cluster: in the limits of applications, or as plain keys');
 const summary = {
   name: z.string(),
   state: z.enum(['active', 'rotating', 'restoring', 'removing']),
@@ -44,11 +48,12 @@ export const applicationChangeBody = strictObjectSchema({
   eviction: eviction.optional(),
   databases: z.number().int().optional().describe('those that it gives back must be empty'),
 });
-export const applicationSchema = z.object({ ...summary, warnings, oldConnections }).openapi('Application');
+export const applicationSchema = z.object({ ...summary, warnings, room, oldConnections }).openapi('Application');
 export const applicationAccessSchema = z
   .object({
     ...summary,
     warnings,
+    room,
     oldConnections,
     keyId: z.string(),
     clientUrl: z.string(),

@@ -11,6 +11,7 @@ import {
   warningsOf,
 } from '../../provisioning/applications.js';
 import { singleNodeAdvice } from '../../provisioning/redis-url.js';
+import { spareRoomText } from '../../provisioning/spare-room.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord, textTable } from '../../terminal/text-table.js';
 import { applicationsAt } from '../cluster/application-access.js';
@@ -55,7 +56,9 @@ export function registerApp(program: Command, context: CliContext): void {
       progress(`waiting for the removal of the earlier ${name}`);
       return false;
     }, REMOVAL_WAIT_MS);
-    await printUrls(await applications.create(name, options), applications, context);
+    const created = await applications.create(name, options);
+    noteRoom(created, context);
+    await printUrls(created, applications, context);
   })
     .addOption(memory().makeOptionMandatory())
     .addOption(eviction())
@@ -80,6 +83,7 @@ export function registerApp(program: Command, context: CliContext): void {
     'change the limit, the eviction or the number of databases',
     async (applications, name, options) => {
       const changed = await applications.set(name, options);
+      if (options.memory !== undefined) noteRoom(changed, context);
       print(changed, tableOf([changed]), context);
     },
   )
@@ -154,6 +158,10 @@ async function printUrls(shown: WithUrls, { registry }: Applications, context: C
   const view = await registry.read().catch(() => undefined);
   const advice = view && singleNodeAdvice(shown.name, view);
   if (advice !== undefined) context.report.note(`memdb: ${advice}`);
+}
+
+function noteRoom({ room }: Described, { report }: CliContext): void {
+  if (room !== undefined && !report.json) report.note(`memdb: ${spareRoomText(room)}`);
 }
 
 function print(described: Described, text: string, context: CliContext): void {

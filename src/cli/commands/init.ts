@@ -1,5 +1,10 @@
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
+import { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN } from '../../config/processes.js';
+import { machineBytesFor, maxMemoryOfMachine } from '../../config/resident-memory.js';
+import { formatBytes, parseBytes } from '../../config/units.js';
+import { showBytes } from '../../model/byte-text.js';
+import { applicationBytesWithin, dataBytesWithin } from '../../model/planned-shares.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { PreparedMachine } from '../setup/cluster-folder.js';
@@ -11,6 +16,7 @@ interface InitOptions {
   readonly to: string;
   readonly name?: string;
   readonly memory?: string;
+  readonly machineMemory?: string;
   readonly ipv6?: true;
   readonly alias?: readonly string[];
   readonly dropAlias?: readonly string[];
@@ -27,7 +33,13 @@ export function registerInit(program: Command, context: CliContext): void {
     .argument('[hosts...]', 'the address or name of each machine, with or without a zone: 10.0.0.1, db1.example=east')
     .requiredOption('--to <dir>', "the cluster's folder, which keeps its certificate authority")
     .option('--name <name>', 'cluster.name (default: memdb)')
-    .option('--memory <size>', 'storage.max_memory of each machine, such as 2GiB (default: no limit)')
+    .addOption(
+      new Option(
+        '--machine-memory <size>',
+        'the memory of each machine, such as 4GiB, from which storage.max_memory follows',
+      ).conflicts('memory'),
+    )
+    .option('--memory <size>', 'or storage.max_memory itself, such as 2GiB (default: no limit)')
     .option('--ipv6', 'machines that are given by name listen on IPv6 too')
     .option(
       '--alias <host>',
@@ -47,6 +59,7 @@ export function registerInit(program: Command, context: CliContext): void {
         'add',
         'name',
         'memory',
+        'machineMemory',
         'ipv6',
       ]),
     )
@@ -58,15 +71,37 @@ export function registerInit(program: Command, context: CliContext): void {
           : options.keys === undefined
             ? 'create'
             : 'authority';
-      const machines = await prepare(parseMachines(hosts), options, context);
+      const machines = await prepare(parseMachines(hosts), withMemoryLimit(options), context);
+      const room = action === 'renew' ? '' : roomText(machines, context);
       const warnings = action === 'create' ? warningsAbout(machines, context) : [];
       for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
       const next = nextSteps(action, machines);
       context.report.result(
         { directory: options.to, machines: machines.map((machine) => ({ ...machine })), next, warnings },
-        `${summary(action, machines, options.to)}\n\n${next.map((step) => `  ${step}\n`).join('')}`,
+        `${summary(action, machines, options.to, room)}\n\n${next.map((step) => `  ${step}\n`).join('')}`,
       );
     });
+}
+
+function withMemoryLimit({ machineMemory, ...options }: InitOptions): InitOptions {
+  if (machineMemory === undefined) return options;
+  // As Kubernetes and free(1) write it, "4Gi" means "4GiB".
+  const bytes = maxMemoryOfMachine(parseBytes(machineMemory.replace(/i$/, 'iB')) ?? 0);
+  if (bytes < MEMORY_BYTES_MIN) {
+    const message = `--machine-memory must be a size of ${formatBytes(machineBytesFor(MEMORY_BYTES_MIN))} or more, such as 4GiB`;
+    throw new CliError('usage', ExitCode.usage, message);
+  }
+  return { ...options, memory: formatBytes(Math.min(bytes, MEMORY_BYTES_MAX)) };
+}
+
+function roomText(machines: readonly PreparedMachine[], { io }: CliContext): string {
+  const bytes = configIn(machines[0].folder, io).config.storage.memoryBytesMax;
+  if (bytes === 0) return '';
+  const more =
+    bytes < MEMORY_BYTES_MAX
+      ? ''
+      : ' A node holds no more, so raise node.processes and that limit to use a larger machine.';
+  return `With a storage.max_memory of ${formatBytes(bytes)}, a node has room for applications with limits of ${showBytes(applicationBytesWithin(bytes))} together, or for ${showBytes(dataBytesWithin(bytes))} of plain keys.${more}\n`;
 }
 
 async function prepare(
@@ -96,14 +131,14 @@ function warningsAbout(machines: readonly PreparedMachine[], { io }: CliContext)
   const loaded = configIn(machines[0].folder, io);
   const warnings = [...loaded.warnings];
   if (loaded.config.storage.memoryBytesMax === 0)
-    warnings.push('without --memory, a node grows until the kernel ends it');
+    warnings.push('without --machine-memory or --memory, a node grows until the kernel ends it');
   if (machines.length < 3) warnings.push('a cluster needs three machines to survive the loss of one');
   if (new Set(machines.map(({ zone }) => zone)).size === 2)
     warnings.push('a cluster needs three zones to survive the loss of one');
   return warnings;
 }
 
-function summary(action: InitAction, machines: readonly PreparedMachine[], directory: string): string {
+function summary(action: InitAction, machines: readonly PreparedMachine[], directory: string, room: string): string {
   const folders = machines.map(({ folder }) => folder).join(', ');
   const aliases = [...new Set(machines.flatMap((machine) => machine.aliases))];
   const condition =
@@ -111,7 +146,7 @@ function summary(action: InitAction, machines: readonly PreparedMachine[], direc
       ? `once ${join(directory, 'ca.pem')} is appended to the ca.pem of every machine and client`
       : 'with the package of MemDB installed on each machine';
   return `${action === 'renew' ? 'Renewed the certificates in' : 'Wrote'} ${folders}.
-The certificates expire on ${machines[0].expiresAt.slice(0, 10)}${aliases.length === 0 ? '' : `, and also name ${aliases.join(', ')}`}.
+${room}The certificates expire on ${machines[0].expiresAt.slice(0, 10)}${aliases.length === 0 ? '' : `, and also name ${aliases.join(', ')}`}.
 Keep ${directory} secret and safe: --add and --renew need it, and its ca.key belongs on none of the machines.
 
 Next, ${condition}:`;

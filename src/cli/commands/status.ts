@@ -15,6 +15,7 @@ import { formatNodeList } from '../../model/away-text.js';
 import { databaseName, ownedAs } from '../../model/database-names.js';
 import { parseAddress } from '../../ports/address.js';
 import { withApplications } from '../../provisioning/reconfiguration-room.js';
+import { spareRoomOf, spareRoomText } from '../../provisioning/spare-room.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
@@ -123,6 +124,11 @@ function statusOf(
     partitionsWithoutQuorum: health.unavailable,
     partitionsRefusingWrites: health.unwritable,
     limits: [...reports].flatMap(([node, report]) => (report?.limits ?? []).map((limit) => ({ node, ...limit }))),
+    room:
+      spareRoomOf(
+        [...reports.values()].flatMap((report) => (report === undefined ? [] : [report.applications])),
+        topology,
+      ) ?? null,
     pending: pendingReconfigurationJson(topology, reports),
     waiting: queuedReconfigurations(reports).map(reconfigurationName),
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
@@ -187,6 +193,7 @@ function statusText(status: Status, nowMs: number): string {
     ['format', String(status.format)],
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} replicas each${wanted}`],
+    ...(status.room === null ? [] : [['memory', spareRoomText(status.room)]]),
     ...status.zones.map((zone) => ['zone', zoneText(zone)]),
     ...status.atomicDatabases.map((one) => ['database', atomicDatabaseText(one)]),
     ['backup', backupText(status.lastBackupAt, nowMs)],

@@ -2,6 +2,7 @@ import { MEMORY_BYTES_MAX } from '../../config/processes.js';
 import { residentBytesFor } from '../../config/resident-memory.js';
 import { showBytes } from '../../model/byte-text.js';
 import { type DatabaseRange, describeDatabases } from '../../model/database-range.js';
+import { maxMemoryFor } from '../../model/planned-shares.js';
 import type { Command } from '../../redis/commands/core/command.js';
 import { findSubcommands, servesSubcommand } from '../../redis/commands/core/subcommands.js';
 import { findCommand } from '../../redis/commands/table.js';
@@ -138,7 +139,7 @@ function keyAdvice(kind: string | null, { isAll, first, count }: DatabaseRange):
 }
 
 function memoryAdvice(bytes: number): string[] {
-  const limit = Math.max(2 * bytes, 64 * 2 ** 20);
+  const limit = Math.max(maxMemoryFor(bytes), 64 * 2 ** 20);
   return [
     `about ${showBytes(bytes)} on each replica`,
     `with room for overwritten values: a storage.max_memory of ${showBytes(limit)}, on a server with ${showBytes(residentBytesFor(limit))}`,

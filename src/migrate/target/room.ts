@@ -16,8 +16,8 @@ import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type DatabaseLimit, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { FILLED_SHARE_MAX, LIMIT_NAMES } from '../../model/limit-states.js';
 import type { SizeLimits } from '../../model/long-commands.js';
+import { cacheBytesWithin } from '../../model/planned-shares.js';
 import { readStatuses } from '../../provisioning/node-statuses.js';
-import { BUDGET_SHARE } from '../../serial/collections/eviction-budgets.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { bytesOfEntry } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
@@ -279,7 +279,9 @@ export class Room {
       (sum, { database, memoryBytes }) => sum + (isCache(database) ? (memoryBytes ?? 0) : 0),
       0,
     );
-    const budget = Math.round(BUDGET_SHARE * (memory.max - Math.max(0, memory.used - cached) - growth.ofOthers));
+    const budget = Math.round(
+      cacheBytesWithin(memory.max, Math.max(0, memory.used - cached) + growth.ofOthers, memory.evicts),
+    );
     const needed = Math.round(cached + growth.ofCaches);
     if (needed <= budget) return undefined;
     return `the atomic databases that evict would hold about ${showBytes(needed)} on node ${number}, and its storage.max_memory leaves them ${showBytes(budget)}`;

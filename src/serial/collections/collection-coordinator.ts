@@ -44,7 +44,12 @@ export class CollectionCoordinator extends SerialCoordinator {
       result.kind === 'database-full' &&
       !commands.growth.evicts(databaseAt(key.view, key.start, key.length))
     )
-      replies.error(target, opcode, correlation, commands.growth.applicationRefusalOf(key) ?? DATABASE_STAYS_FULL);
+      replies.error(
+        target,
+        opcode,
+        correlation,
+        commands.growth.applicationRefusalOf(operation) ?? DATABASE_STAYS_FULL,
+      );
     else super.answer(operation, driver);
   }
 

@@ -6,6 +6,7 @@ import { storedDatabaseSize } from '../../collections/stored-database.js';
 import { databaseAt } from '../../model/database-prefix.js';
 import { type DatabaseLimit, equalShare, NO_DATABASE_LIMIT } from '../../model/eviction-policy.js';
 import { BUDGETS_TOPIC } from '../../model/notices.js';
+import { cacheBytesWithin } from '../../model/planned-shares.js';
 import { type RootKey, rootKeyOf } from '../../model/root-keys.js';
 import type { Span } from '../../model/span.js';
 import type { Turn } from '../../ports/turn.js';
@@ -25,8 +26,6 @@ interface EvictingDatabase extends RootKey {
   reportedBytes: number;
 }
 
-/** The share of the memory that other data leaves. The rest is for checkpoints, and for what compaction has yet to free. */
-export const BUDGET_SHARE = 0.5;
 /** About the memory for each byte of the elements of a collection. */
 const PAGED_BYTES_PER_BYTE = 1.25;
 const [REPORT_MS, WHOLE_REPORT_MS] = [250, 2000];
@@ -145,7 +144,7 @@ export class EvictionBudgets {
       store.nameTreeBytes -
       pageBytes +
       Math.min(pageBytes, PAGED_BYTES_PER_BYTE * otherElements);
-    const shared = Math.max(0, BUDGET_SHARE * (memoryBytesMax - otherBytes));
+    const shared = cacheBytesWithin(memoryBytesMax, otherBytes, store.evicts);
     const unused = sizes.reduce((left, { liveBytes }) => left - liveBytes, shared);
     const share = equalShare(
       shared,

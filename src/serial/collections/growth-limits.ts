@@ -4,7 +4,6 @@ import { decodeRoot, NO_FACTS } from '../../collections/collection.js';
 import type { LongOutcome, StoredContent, WriteRefusal, Writer } from '../../collections/executor.js';
 import { isBeyond, liveBytesOf } from '../../model/eviction-policy.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
-import type { Span } from '../../model/span.js';
 import type { ReplyError } from '../../requests/replies.js';
 import type { Store } from '../../storage/store.js';
 import type { SerialOperation } from '../operation.js';
@@ -106,13 +105,15 @@ export class GrowthLimits {
   isWithinApplication({ key, hash }: Pick<SerialOperation, 'key' | 'hash'>, bytes: number): boolean {
     const { view, start, length } = key;
     if (bytes <= 0 || databaseAt(view, start, length) !== 0) return true;
-    if (this.#applications.refusalOfGrowth(key) === undefined) return true;
+    if (this.#applications.mayGrow(key)) return true;
     return bytes <= LOCK_GROWTH_BYTES_MAX && this.#store.holdsLock(hash, view, start, length);
   }
 
   /** Why a command on this key was refused as `database-full`, if its application is the reason. */
-  applicationRefusalOf(key: Span): ReplyError | undefined {
-    return databaseAt(key.view, key.start, key.length) === 0 ? this.#applications.refusalOfGrowth(key) : undefined;
+  applicationRefusalOf({ key, hash }: Pick<SerialOperation, 'key' | 'hash'>): ReplyError | undefined {
+    return databaseAt(key.view, key.start, key.length) === 0
+      ? this.#applications.refusalOfGrowth(key, hash)
+      : undefined;
   }
 
   /** By how much a long command may grow its keys before it is stopped. Eviction could free everything else. */

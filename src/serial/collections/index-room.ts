@@ -2,8 +2,8 @@ import type { LimitReport } from '@memdb/protocol';
 import type { ApplicationLimits } from '../../applications/application-limits.js';
 import type { OpenCollections } from '../../collections/open-collections.js';
 import { showBytes } from '../../model/byte-text.js';
-import { isNearLimit, LIMIT_STATES } from '../../model/limit-states.js';
-import { EVICTION_CEILING_START_FRACTION } from '../../model/limits.js';
+import { isNearLimit, LIMIT_STATES, NEAR_LIMIT_WARNING_FRACTION } from '../../model/limit-states.js';
+import { EVICTION_CEILING_START_FRACTION, SHORT_OF_MEMORY_SHARE } from '../../model/limits.js';
 import type { NameScopes, ScopeTree, TreeBudget } from '../../model/ordered-names/name-scopes.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
@@ -123,8 +123,13 @@ export class IndexRoom {
   }
 
   get #isNear(): boolean {
-    const { candidates } = this.#options.store;
-    const share = Math.min(candidates.heldBytes / this.#ceilingBytes, this.#bytesInUse() / this.#smallBytes);
+    const { candidates, evicts } = this.#options.store;
+    // A node that is filled as planned gets no warning.
+    const nearBytes = (SHORT_OF_MEMORY_SHARE * this.#maxBytes) / NEAR_LIMIT_WARNING_FRACTION;
+    const share = Math.min(
+      candidates.heldBytes / (evicts ? this.#ceilingBytes : nearBytes),
+      this.#bytesInUse() / this.#smallBytes,
+    );
     return isNearLimit(share, this.#wasNear);
   }
 

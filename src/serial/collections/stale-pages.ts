@@ -58,9 +58,11 @@ export class StalePages {
     const { store } = this.#options;
     const max = store.bounds.memoryBytesMax;
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
+    if (store.liveBytes < SHORT_OF_MEMORY_SHARE * max) return;
+    store.pages.unpinLeftOvers();
     const waiting = store.pages.awaitingRoots;
     const waitingBytes = waiting.reduce((sum, { bytes }) => sum + bytes, 0);
-    if (waitingBytes < WAITING_SHARE_MIN * max || store.liveBytes < SHORT_OF_MEMORY_SHARE * max) return;
+    if (waitingBytes < WAITING_SHARE_MIN * max) return;
     this.#nextMs = nowMs + PAUSE_MS;
     for (const { hash } of waiting) {
       if (this.#busy.has(hash)) continue;

@@ -8,6 +8,8 @@ export const UNCOUNTED_BYTES: number = 64 * 1024;
 const LIMIT_BYTES_MIN: number = 144 * MiB;
 /** A larger node allows this part of `storage.max_memory`. Without that setting, it is that part of the most that a process can store. */
 const [PART_OF_STORAGE, STORAGE_BYTES_MAX] = [1 / 8, 16 * 1024 * MiB];
+/** Of a limit above this, only half counts, since the formula for a machine leaves no more. */
+const FULLY_COUNTED_BYTES: number = 4096 * MiB;
 
 /** What a connection, or a table for connections, keeps of a node's `ClientMemory`. */
 export class Holding {
@@ -53,7 +55,9 @@ export class ClientMemory {
   }
 
   get bytesMax(): number {
-    return Math.max(LIMIT_BYTES_MIN, PART_OF_STORAGE * (this.#options.storageBytesMax() || STORAGE_BYTES_MAX));
+    const limit = this.#options.storageBytesMax();
+    const counted = Math.min(limit, (limit + FULLY_COUNTED_BYTES) / 2) || STORAGE_BYTES_MAX;
+    return Math.max(LIMIT_BYTES_MIN, PART_OF_STORAGE * counted);
   }
 
   /** Whether more than half would be in use if a holding had this size. */

@@ -101,7 +101,7 @@ export class Compactor {
   #budgetBytes = 0;
   #idleUntilMs = 0;
   #searchedMs = 0;
-  /** Whether any sealed segment was worth compacting at that time. */
+  /** Whether any sealed segment was worth compacting at the last survey. */
   #hasCandidate = false;
   #surveyedMs: number = Number.NEGATIVE_INFINITY;
   #sealedMs: number = Number.NEGATIVE_INFINITY;
@@ -185,6 +185,8 @@ export class Compactor {
     const { tail } = this.#options.log.active;
     const bytes = this.#appendedBeforeActive + tail;
     this.#appendedBeforeActive = -tail;
+    // Deletions may have made a candidate, and a refusal is final.
+    if (records > 0 && !this.#hasCandidate) this.#surveyedMs = Number.NEGATIVE_INFINITY;
     if (this.#isIdle && (this.#hasNewSealedSegment || (records > 0 && this.#isSearchUrgent))) this.#startCompaction();
     this.#options.background.onAppended(records, bytes);
     if (records > 0 && this.#job !== undefined && this.#pressure === 1) this.#keepUpWith(records, bytes);

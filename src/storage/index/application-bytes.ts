@@ -49,6 +49,8 @@ export class ApplicationBytes {
   isAnyHalfFull = false;
   needsForgetting = false;
   needsPurges = false;
+  /** Whether tombstones stay for now, as while a member is away. */
+  isPurgeBlocked = false;
   /** What the keys of each atomic database add to its tally. */
   readonly byDatabase: Float64Array = new Float64Array(DATABASES);
   readonly #directory: Directory;

@@ -36,6 +36,8 @@ export class ApplicationTally extends PartitionSum {
   /** What relieves the application now (docs/design/applications.md#relief). Only its use in the whole cluster tells. */
   isHalfFull = false;
   needsForgetting = false;
+  /** When the scan last found an expired value of it, on the monotonic clock. */
+  expiredFoundMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(application: WireApplication, partitions: number) {
     super(partitions);

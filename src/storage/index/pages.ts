@@ -93,6 +93,10 @@ export class Pages {
     return this.#table.bytes;
   }
 
+  get hasUnfreedPages(): boolean {
+    return this.#unreferenced.length !== 0;
+  }
+
   /** Whether some pages still wait for the tree root that refers to them, or wait to be freed. */
   get hasPinnedOrUnfreedPages(): boolean {
     return this.#pinned.size !== 0 || this.#unreferenced.length !== 0;
@@ -280,6 +284,12 @@ export class Pages {
     return [...this.#pinned]
       .filter(([, { sweepsWithoutRoot }]) => sweepsWithoutRoot >= ROOT_LATE_AFTER_SWEEPS)
       .map(([hash, { arrivedBytes }]) => ({ hash, bytes: arrivedBytes }));
+  }
+
+  /** Releases early the pages that a stored root has not reached, unless a pull or a proposer still renews their pins. */
+  unpinLeftOvers(): void {
+    for (const [hash, pinned] of this.#pinned)
+      if (pinned.areLeftOver && pinned.sweeps >= ROOT_LATE_AFTER_SWEEPS) this.#unpinPages(hash, pinned, 0);
   }
 
   /** Up to `most` pinned pages of a key, from the one at `from` on; undefined if there is none. */

@@ -7,6 +7,30 @@ const PRUNE = 'dist/src/backup/history/prune.js';
 /** Planted in the log, its recovery, and restore points. */
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
+    name: 'writes-outrun-compaction',
+    why: 'No write waits while dead records take the memory.',
+    workload: 'full-memory',
+    file: 'dist/src/storage/memory-limit.js',
+    find: 'if (excess <= 0 || !compactor.canFree)',
+    replace: 'if (true)',
+  },
+  {
+    name: 'dead-records-refuse-writes',
+    why: 'A write is refused although compaction is freeing its room.',
+    workload: 'full-memory',
+    file: 'dist/src/storage/memory-limit.js',
+    find: '(evicts || liveBytes() > room || !compactor.canFree)',
+    replace: 'true',
+  },
+  {
+    name: 'outdated-copy-is-kept',
+    why: 'A replica that was away holds two copies of a database that takes most of its memory.',
+    workload: 'full-memory',
+    file: 'dist/src/serial/collections/stale-pages.js',
+    find: 'ahead.length >= majority',
+    replace: 'false',
+  },
+  {
     name: 'start-counted-before-the-lock',
     why: 'A second process on a data directory changes it before it is refused.',
     workload: 'upgrades-upgrade1',

@@ -48,7 +48,7 @@ staged(
     while (metricOf(stage, 'range_index_state') === 0) await db.set(nameOf(count++), 'v');
     t.regex(warningsOf(stage), /the indexes of ranges \(.*\) give way after .* more in storage.max_memory/);
     const warnedAt = count;
-    while (count < 1.1 * warnedAt) await db.set(nameOf(count++), 'v');
+    while (count < 1.05 * warnedAt) await db.set(nameOf(count++), 'v');
     t.is((await all(db.range())).length, count);
 
     while (!(await isRefused(db.set(nameOf(count), 'v')))) count++;

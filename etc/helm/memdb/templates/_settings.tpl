@@ -44,7 +44,8 @@ name pods that may not exist, so that founders which have lost their volumes fin
 {{- end }}
 {{- end }}
 
-{{/* storage.max_memory for the memory limit. Under load a server needs 1.5 times as much, and 384 MiB for each process. */}}
+{{/* storage.max_memory for the memory limit. Under load a server needs 1.1 times as much, and 384 MiB for each process.
+An image whose tag names a release before 0.8.0 needs 1.5 times as much. */}}
 {{- define "memdb.maxMemory" -}}
 {{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) -}}
 {{- $limit = kindIs "string" $limit | ternary $limit (toJson $limit) -}}
@@ -53,7 +54,8 @@ name pods that may not exist, so that founders which have lost their volumes fin
 {{- end -}}
 {{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{- $limitMiB := divf (mulf (regexFind "^[0-9.]+" $limit) (get $units (regexFind "[A-Za-z]*$" $limit))) 1048576 -}}
-{{- $fitsMiB := divf (subf $limitMiB (mul 384 .Values.processes)) 1.5 | floor | int64 -}}
+{{- $percent := regexMatch "^v?0\\.[0-7]\\." (toString .Values.image.tag) | ternary 150 110 -}}
+{{- $fitsMiB := divf (mulf 100 (subf $limitMiB (mul 384 .Values.processes))) $percent | floor | int64 -}}
 {{- if lt (int64 $limitMiB) (mul 224 .Values.processes) -}}
 {{- fail (printf "resources.limits.memory is %s: raise it to %dMi or more" $limit (mul 480 .Values.processes)) -}}
 {{- end -}}

@@ -24,6 +24,7 @@ for (const workload of [
   'lost-nodes',
   'smallest-settings',
   'storage-settings',
+  'full-memory',
   'transactions-inside',
   'locks-outside',
   'ordered-moves-inside',

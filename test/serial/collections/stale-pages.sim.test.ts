@@ -1,0 +1,54 @@
+import { databaseKeyPrefix } from '@memdb/protocol';
+import { acceptedCounterOf } from '../../../src/serial/collections/large-roots.js';
+import type { Store } from '../../../src/storage/store.js';
+import type { BackupStage } from '../../backup/backup-stage.js';
+import { staged } from '../../client/support/staged.js';
+
+const MEMORY_BYTES = 6 * 2 ** 20;
+const KEYS = 380;
+const OPTIONS = { nodes: 3, memoryBytesMax: MEMORY_BYTES, hasUsualFuel: true };
+const PATIENT = { timeoutMs: 20_000 };
+const textOf = (version: number): string => `${version}`.repeat(10_000);
+
+/** Leaves n3 stopped, with a copy of database 16 that takes most of its memory, and of which half is outdated. */
+async function leaveBehind(stage: BackupStage): Promise<void> {
+  for (const version of [1, 2]) {
+    for (let key = 0; key < KEYS; key += version) await stage.db.database(16).set(`k${key}`, textOf(version), PATIENT);
+    await stage.pause(2000);
+    if (version === 1) stage.cluster.crash('n3', { powerLoss: false });
+  }
+  for (const name of ['n1', 'n2']) stage.world.network.link(name, 'n3').bytesPerMs = 1000;
+}
+
+const metricOf = ({ cluster }: BackupStage, name: string) => cluster.ports('n3').telemetry.metric(name) as number;
+
+async function hasAllValues(stage: BackupStage): Promise<boolean> {
+  const values = await Promise.all(
+    Array.from({ length: KEYS }, (_, key) => stage.db.database(16).get(`k${key}`, PATIENT)),
+  );
+  return values.every((value, key) => value === textOf(2 - (key % 2)));
+}
+
+staged(
+  'a replica without room for two copies drops its outdated one, and keeps what is current',
+  OPTIONS,
+  async (t, stage) => {
+    await leaveBehind(stage);
+    stage.cluster.start(['n3']);
+    await stage.pause(20_000);
+    t.is(metricOf(stage, 'outdated_copies_dropped_total'), 1);
+    t.true(metricOf(stage, 'log_written_bytes_total') < 0.75 * KEYS * textOf(1).length);
+    stage.cluster.crash('n1', { powerLoss: false });
+    t.true(await hasAllValues(stage));
+    t.true(acceptedCounterOf(stage.cluster.node('n3').store as Store, databaseKeyPrefix(16)) > 0);
+  },
+);
+
+staged('it keeps its copy while no majority is known to have a newer one', OPTIONS, async (t, stage) => {
+  await leaveBehind(stage);
+  stage.cluster.crash('n2', { powerLoss: false });
+  stage.cluster.start(['n3']);
+  await stage.pause(20_000);
+  t.is(metricOf(stage, 'outdated_copies_dropped_total'), 0);
+  t.true(await hasAllValues(stage));
+});

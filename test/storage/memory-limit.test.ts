@@ -1,0 +1,71 @@
+import test from 'ava';
+import { MemoryLimit } from '../../src/storage/memory-limit.js';
+import { NullTelemetry } from '../harness/support/null-telemetry.js';
+
+/** A limit of 3,200 bytes, of which a thirty-second is 100, with segments of 10. */
+function limitOf(accounted: number, live: number, evicts = false) {
+  const state = { accounted, live, trees: 0 };
+  const compactor = { isFreeing: true, canFree: true, outputBytes: 0 };
+  const bounds = { memoryBytesMax: 3200, entriesMax: 0 };
+  let hasStarted = false;
+  const limit = new MemoryLimit({
+    ...{ bounds, evicts, compactor, telemetry: new NullTelemetry() },
+    clock: { monotonicMs: () => 0, wallMs: () => 0 },
+    segmentBytes: () => 10,
+    accountedBytes: () => (hasStarted ? state.accounted : 0),
+    liveBytes: () => state.live,
+    yieldingBytes: () => state.trees,
+  });
+  hasStarted = !limit.delaysWrites;
+  const verdict = (): string => (limit.refuses(1) ? 'refused' : limit.delaysWrites ? 'waits' : 'taken');
+  return { state, compactor, bounds, limit, verdict };
+}
+
+test('dead records delay a write, and refuse it only if no compaction can free them', (t) => {
+  const { state, compactor, verdict } = limitOf(3199, 2500);
+  t.is(verdict(), 'taken');
+  state.accounted = 3201;
+  t.is(verdict(), 'waits');
+  compactor.canFree = false;
+  t.is(verdict(), 'refused');
+});
+
+test('live data at the limit refuses a write at once, unless the trees of names can make room', (t) => {
+  const { state, verdict } = limitOf(3300, 3200);
+  t.is(verdict(), 'refused');
+  state.trees = 50;
+  t.is(verdict(), 'waits');
+});
+
+test('while a backup holds the segments, writes go a little beyond the limit, and replication further', (t) => {
+  const { state, compactor, limit } = limitOf(3300, 2500);
+  compactor.isFreeing = false;
+  const delays = (accounted: number): boolean[] => {
+    state.accounted = accounted;
+    return [limit.delaysWrites, limit.delaysReplication];
+  };
+  t.deepEqual([3300, 3301, 3421].map(delays), [
+    [false, false],
+    [true, false],
+    [true, true],
+  ]);
+});
+
+test('after the limit was lowered, writes get half of what each compaction frees', (t) => {
+  const { state, bounds, limit, verdict } = limitOf(3000, 1000);
+  bounds.memoryBytesMax = 2000;
+  let written = 0;
+  while (state.accounted > 2000) {
+    for (; verdict() === 'taken'; written++) state.accounted++;
+    state.accounted -= 100;
+    limit.onFreed(100);
+  }
+  t.true(written > 800 && written < 1000, `${written}`);
+});
+
+test('only live data makes a store short of memory, unless it evicts', (t) => {
+  t.deepEqual(
+    [limitOf(3200, 2560), limitOf(3200, 2750), limitOf(2300, 100, true)].map(({ limit }) => limit.isShort),
+    [false, true, true],
+  );
+});
