@@ -100,8 +100,11 @@ final class Dispatcher {
     for (Operation<?> operation : avoided.awaited()) {
       if (operation.isRetired || !hasOtherNode(operation) || Retry.isTooLate(operation, engine.loop.nowMs())) continue;
       if (operation.caller != null) operation.caller.onNodeLeft();
-      else if (operation.isRepeatable()) sent.add(operation);
-      else operation.places().forEach(operations.order::strand);
+      else if (!operation.isRepeatable()) operation.places().forEach(operations.order::strand);
+      else if (!avoided.isSilent || !operation.isMerelySlow()) sent.add(operation);
+    }
+    for (Operation<?> operation : sent) {
+      if (avoided.isSilent && operation.leftLink == null) operation.leftLink = avoided;
     }
     List<Operation<?>> unsent = avoided.queue.filter(this::hasOtherNode);
     unsent.forEach(operations::leaveQueue);

@@ -115,6 +115,11 @@ abstract class Operation<T> {
     return Retry.mayMove(kind) || window != 0;
   }
 
+  /** Whether a node that it has left was alive. It then gets more time, or it would leave each node in turn. */
+  final boolean isMerelySlow() {
+    return leftLink != null && !leftLink.isSilent && engine.loop.nowMs() - sentAtMs < timeoutMs / 2.0;
+  }
+
   /** The index in the preference list of the replica to try next. */
   final int skip() {
     return Math.max(0, attempts - stays);

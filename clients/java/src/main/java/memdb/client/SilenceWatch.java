@@ -18,13 +18,29 @@ final class SilenceWatch {
   private static final int TICKS = 6;
   /** A node is probed when a request has waited for so many. It is left after the rest. */
   private static final int PROBE_TICKS = 2;
-  /** A node that has paused lately gets twice that pause. A longer one than this was a failure, and earns nothing. */
+  /** A longer pause of one node was a failure, and earns it no patience. A pause of several counts up to a limit. */
   private static final int PAUSE_TICKS_MAX = 25;
+  private static final int COMMON_PAUSE_TICKS_MAX = 100;
   private static final double PAUSE_HALF_LIFE_MS = 7000;
   /** A connection that has only long polls is probed once in so many ticks. */
   private static final int IDLE_TICKS = 10;
   /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond. */
   private static final double BYTES_PER_MS = 1000;
+
+  /** The longest recent pause, which fades. A node gets twice as long. */
+  private static final class RecentPause {
+    private double ticks;
+    private double endedAtMs;
+
+    double ticksAt(double nowMs) {
+      return ticks * Math.pow(0.5, (nowMs - endedAtMs) / PAUSE_HALF_LIFE_MS);
+    }
+
+    void note(double pauseTicks, double nowMs) {
+      ticks = Math.max(pauseTicks, ticksAt(nowMs));
+      endedAtMs = nowMs;
+    }
+  }
 
   /** What the last tick has seen of a connection. */
   static final class Pulse {
@@ -34,15 +50,15 @@ final class SilenceWatch {
     private int silentTicks;
     private boolean isProbed;
     private double probedAtMs;
-    /** The longest recent pause, and when it ended. */
-    private double pauseTicks;
-    private double pausedAtMs;
+    private final RecentPause pause = new RecentPause();
   }
 
   private final Engine engine;
   private final double tickMs;
   private final Loop.Timer timer;
   private final Set<Link> watched = new LinkedHashSet<>();
+  /** Of several nodes at once, so that its cause is the network. */
+  private final RecentPause commonPause = new RecentPause();
   private boolean isBusy;
 
   SilenceWatch(Engine engine) {
@@ -96,17 +112,9 @@ final class SilenceWatch {
     boolean hasSpoken = link.chunks != pulse.chunks || (pulse.pushedBytes != 0 && pushedBytes > pulse.pushedBytes);
     pulse.chunks = link.chunks;
     pulse.pushedBytes = pushedBytes;
-    double pauseTicks = pulse.pauseTicks * Math.pow(0.5, (nowMs - pulse.pausedAtMs) / PAUSE_HALF_LIFE_MS);
-    if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.isReady()))) {
-      pulse.silentTicks++;
-    } else {
-      double ticks = pulse.silentTicks + PROBE_TICKS - link.roundTripMs / tickMs;
-      if (pulse.silentTicks != 0 && ticks > pauseTicks && ticks <= PAUSE_TICKS_MAX) {
-        pulse.pauseTicks = ticks;
-        pulse.pausedAtMs = nowMs;
-      }
-      pulse.silentTicks = 0;
-    }
+    if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.isReady()))) pulse.silentTicks++;
+    else if (pulse.silentTicks != 0) onPauseEnded(link, pulse, nowMs);
+    double pauseTicks = Math.max(pulse.pause.ticksAt(nowMs), commonPause.ticksAt(nowMs));
     double spareTicks = pulse.silentTicks - (Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS);
     if (spareTicks >= 0 && spareTicks >= travelTicks(link)) {
       link.isSilent = true;
@@ -116,6 +124,15 @@ final class SilenceWatch {
     // The one probe goes beyond maxInFlight, or a slow node could not show that it lives.
     if ((isOverdue || isIdle) && !pulse.isProbed && link.isReady()) probe(link, pulse, nowMs);
     return pulse.isProbed || sentAtMs != Double.POSITIVE_INFINITY;
+  }
+
+  private void onPauseEnded(Link link, Pulse pulse, double nowMs) {
+    double ticks = pulse.silentTicks + PROBE_TICKS - link.roundTripMs / tickMs;
+    pulse.silentTicks = 0;
+    if (ticks <= PAUSE_TICKS_MAX) pulse.pause.note(ticks, nowMs);
+    else if (watched.stream().anyMatch(other -> other != link && other.isSilent)) {
+      commonPause.note(Math.min(ticks, COMMON_PAUSE_TICKS_MAX), nowMs);
+    }
   }
 
   private double travelTicks(Link link) {

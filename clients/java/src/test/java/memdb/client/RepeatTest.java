@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -229,6 +230,27 @@ class RepeatTest extends WithFakeNodes {
     cluster.nodes.forEach(node -> node.isMute = true);
     async.set("k", "v");
     tick(400);
+    assertEquals(2, db.statistics().retries());
+  }
+
+  @Test
+  void aWriteStaysOnceTheNetworkHasTurnedOutSlowAndLaterOnesGetMoreTime() {
+    connect();
+    cluster.nodes.forEach(node -> node.isMute = true);
+    CompletableFuture<Void> write = async.set("k", "v");
+    tick(300);
+    // The three nodes read on threads of their own.
+    Checks.until("all have the write", () -> cluster.requests.size() == 3);
+    List<FakeNode.Asked> attempts =
+        cluster.requests.stream().sorted(Comparator.comparing(one -> one.node().number)).toList();
+    long chunks = chunksOfFirstNode();
+    attempts.get(0).confirm();
+    Checks.until("the late answer is read", () -> chunksOfFirstNode() > chunks);
+    tick(120);
+    attempts.get(2).confirm();
+    result(write);
+    async.set("k", "w");
+    tick(300);
     assertEquals(2, db.statistics().retries());
   }
 
