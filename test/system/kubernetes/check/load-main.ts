@@ -26,7 +26,10 @@ function startDoor(name: string, store: Store): () => Promise<DoorReport> {
       .set(key, key)
       .then(
         () => acknowledged.push(key),
-        (error) => errors.push(String(error)),
+        (error) => {
+          errors.push(String(error));
+          console.log(`${name}: ${error}`);
+        },
       )
       .finally(() => {
         running.delete(write);
