@@ -18,7 +18,7 @@ async function machine(t: ExecutionContext, files: Record<string, string> = {}, 
     let at = 12;
     for (; query[at] > 0; at += query[at] + 1) labels.push(query.toString('latin1', at + 1, at + 1 + query[at]));
     const [name, wantsIpv4] = [labels.join('.').toLowerCase(), query.readUInt16BE(at + 1) === 1];
-    if (name.includes('hung')) return;
+    if (name.includes('hung') || (name.includes('only-ipv4') && !wantsIpv4)) return;
     if (wantsIpv4 && state.asked.at(-1) !== `${name} ${query.readUInt16BE(0)}`)
       state.asked.push(`${name} ${query.readUInt16BE(0)}`);
     const entry = state.zone.get(name) ?? NO_SUCH_NAME;
@@ -82,10 +82,16 @@ test('the search goes on after a server failure, which is not reported as an unk
   await t.throwsAsync(names.addressesOf('b'), { code: 'EAI_AGAIN' });
 });
 
+test('a network that drops the questions for IPv6 addresses still resolves names', async (t) => {
+  const { names, state } = await machine(t);
+  state.zone.set('only-ipv4.example', '10.0.0.4');
+  t.deepEqual(await names.addressesOf('only-ipv4.example.'), v4('10.0.0.4'));
+});
+
 test('/etc/hosts comes first, with all addresses of a name', async (t) => {
   const hosts = '# 10.9.9.9 db1\n10.0.0.1\tDB1.example db1 # first\r\nfd00::1 db1\n10.0.0.2 db11\nnonsense db1\n';
   const { names, asked } = await machine(t, { '/etc/hosts': hosts });
-  t.deepEqual(await names.addressesOf('Db1'), [...v4('10.0.0.1'), { address: 'fd00::1', family: 6 }]);
+  t.deepEqual(await names.addressesOf('Db1'), [{ address: 'fd00::1', family: 6 }, ...v4('10.0.0.1')]);
   t.deepEqual(asked(), []);
 });
 

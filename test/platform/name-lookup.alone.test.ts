@@ -39,3 +39,22 @@ test.serial('a client that reaches no seed reports one that exists, and not a sp
   const { message } = await t.throwsAsync(connect(url, { connectTimeoutMs: 2000 }));
   t.true(message.includes(`The connection to ${seed} was lost`), message);
 });
+
+test.serial('a node and a client reach a host whose IPv6 address does not answer', async (t) => {
+  NAMES.addressesOf = async () => [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const greeter = createServer((socket) => socket.end('hello')).listen(0, '127.0.0.1');
+  t.teardown(() => greeter.close());
+  await once(greeter, 'listening');
+  const address = { host: 'localhost', port: (greeter.address() as AddressInfo).port };
+  for (const transport of [new TcpTransport(), createTransport(undefined)]) {
+    let heard = '';
+    const onData = (bytes: Uint8Array, _view: DataView, start: number, end: number): void => {
+      heard += Buffer.from(bytes.subarray(start, end));
+    };
+    await new Promise((onClose) => transport.connect(address, { onData, onClose }));
+    t.is(heard, 'hello');
+  }
+});

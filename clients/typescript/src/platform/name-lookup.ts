@@ -12,6 +12,8 @@ const BACKOFF_MAX_MS = 3200;
 const FORGET_MS = 60_000;
 /** DNS is asked directly too if the C library has not answered in this time. */
 const SYSTEM_PATIENCE_MS = 250;
+/** Some networks drop the questions for IPv6 addresses, so the second family gets only this time after the first. */
+const OTHER_FAMILY_MS = 250;
 /** The timeout doubles with each try. */
 const DNS_TRIES = { timeout: 1000, tries: 3 };
 const NO_SUCH_NAME: readonly unknown[] = [dns.NOTFOUND, dns.NODATA, dns.BADNAME];
@@ -24,7 +26,7 @@ export interface NameSystem {
   readonly followsFiles: boolean;
   readonly hostName: () => string;
   readonly monotonicMs: () => number;
-  readonly newResolver: () => Pick<dns.promises.Resolver, 'resolve4' | 'resolve6'>;
+  readonly newResolver: () => Pick<dns.promises.Resolver, 'resolve4' | 'resolve6' | 'cancel'>;
   readonly getaddrinfo: (name: string) => Promise<LookupAddress[]>;
 }
 
@@ -95,7 +97,7 @@ export class NameLookup {
   async #askHostsAndDns(name: string): Promise<LookupAddress[]> {
     const { read, hostName, newResolver } = this.#system;
     const listed = addressesInHosts(name, read);
-    if (listed.length > 0) return listed;
+    if (listed.length > 0) return ipv6First(listed);
     const resolver = newResolver();
     const codes: unknown[] = [];
     const collect = (question: Promise<string[]>, family: number): Promise<LookupAddress[]> =>
@@ -107,14 +109,30 @@ export class NameLookup {
         },
       );
     for (const full of namesToAsk(name, read, hostName())) {
-      // IPv6 comes first, as in the C library. Without a route it fails at once, and Node.js tries the next address.
-      const found = await Promise.all([collect(resolver.resolve6(full), 6), collect(resolver.resolve4(full), 4)]);
-      if (found.flat().length > 0) return found.flat();
+      const questions = [collect(resolver.resolve4(full), 4), collect(resolver.resolve6(full), 6)];
+      const found = await gather(questions, () => resolver.cancel());
+      if (found.length > 0) return ipv6First(found);
       if (codes.some((code) => NO_SERVER.includes(code))) break;
     }
     const code = codes.every((one) => NO_SUCH_NAME.includes(one)) ? 'ENOTFOUND' : 'EAI_AGAIN';
     throw Object.assign(new Error(`getaddrinfo ${code} ${name}`), { code, syscall: 'getaddrinfo', hostname: name });
   }
+}
+
+/** The addresses of all answers. `cancel` ends the questions that are open for too long after the first address. */
+async function gather(questions: readonly Promise<LookupAddress[]>[], cancel: () => void): Promise<LookupAddress[]> {
+  let timer: NodeJS.Timeout | undefined;
+  const answers = questions.map(async (question) => {
+    const found = await question;
+    if (found.length > 0) timer ??= REAL_TIME.setTimeout(cancel, OTHER_FAMILY_MS);
+    return found;
+  });
+  return (await Promise.all(answers).finally(() => REAL_TIME.clearTimeout(timer))).flat();
+}
+
+/** As in the C library. Without a route IPv6 fails at once, and Node.js gives only the last address unlimited time. */
+function ipv6First(addresses: LookupAddress[]): LookupAddress[] {
+  return addresses.sort((one, other) => other.family - one.family);
 }
 
 /** Bun and Deno resolve names in their own ways, and Deno would ask for permission to read files and variables. */
