@@ -70,6 +70,19 @@ test('when every way suddenly takes half a second, calls succeed, and soon witho
     t.is(db.stats.repeats, repeats);
   }));
 
+test('a hundred pairs of set and get on one key end in time and in order at a distant client', (t) =>
+  withClient({}, async (_, cluster) => {
+    for (const name of cluster.names) cluster.world.network.link('far', name).detour(40);
+    const far = await clientOn(cluster, 'far');
+    const values = Array.from({ length: 100 }, (_, at) => `${at}`);
+    const pairs = await Promise.all(values.map((value) => Promise.all([far.set('key', value), far.get('key')])));
+    t.deepEqual(
+      pairs.map(([, found]) => found),
+      values,
+    );
+    await far.close();
+  }));
+
 test('the plain add that is under way ends as unknown, and later calls on its counter go elsewhere', (t) =>
   withClient({ hasOneOrder: true }, async (db, cluster) => {
     const { world } = cluster;

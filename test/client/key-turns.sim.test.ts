@@ -49,18 +49,22 @@ staged('a call that waits for its turn has its time limit and its signal', {}, a
   await first;
 });
 
-staged('a burst of small setMany calls on the same keys shares its rounds', { nodes: 3 }, async (t, { db, world }) => {
-  const database = db.database(16);
-  const timeOf = async (count: number): Promise<number> => {
-    const beganAtMs = world.nowMs;
-    await Promise.all(Array.from({ length: count }, (_, at) => database.setMany(pairs(2, `${at}`))));
-    return world.nowMs - beganAtMs;
-  };
-  await timeOf(1);
-  t.true((await timeOf(200)) < 20 * (await timeOf(1)));
-  await timeOf(200);
-  t.is(await database.get('k1'), '199');
-});
+staged(
+  'a burst of small setMany calls on the same keys shares its rounds',
+  { nodes: 3, hasUsualFuel: true },
+  async (t, { db, world }) => {
+    const database = db.database(16);
+    const timeOf = async (count: number): Promise<number> => {
+      const beganAtMs = world.nowMs;
+      await Promise.all(Array.from({ length: count }, (_, at) => database.setMany(pairs(2, `${at}`))));
+      return world.nowMs - beganAtMs;
+    };
+    await timeOf(1);
+    t.true((await timeOf(200)) < 10 * (await timeOf(1)));
+    await timeOf(200);
+    t.is(await database.get('k1'), '199');
+  },
+);
 
 staged('a setMany that is repeated without a forbidden key keeps its place', {}, async (t, stage) => {
   const database = (await stage.restricted({ write: ['k'], read: ['k'] })).database(16);

@@ -73,7 +73,8 @@ export class Batches {
       const place = operations.placeOf(operation, key, hash, batch.places[index]);
       batch.places[index] = place;
       const bytes = ITEM_FIXED_BYTES + length + byteLength(batch.values[index] ?? '');
-      const isUsual = !place.isInDoubt && place.passed === 'no' && place.line?.lastInDoubt === undefined;
+      const isUsual =
+        !place.isInDoubt && !place.isSealed && place.passed === 'no' && place.line?.lastInDoubt === undefined;
       const chosen = isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
       const link = chosen && operations.order.admit(place, chosen);
       if (link === undefined) {

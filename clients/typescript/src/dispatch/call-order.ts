@@ -54,16 +54,24 @@ export class CallOrder {
     return place.call;
   }
 
-  /** The connection on which a call may leave now, or undefined if it must wait. `chosen` is the one that it would take alone. */
-  admit(call: Place, chosen: Link): Link | undefined {
+  /**
+   * The connection on which a call may leave now, or undefined if it must wait. `chosen` is the one that it would take alone. One
+   * that `isHurried` follows calls of any kind, at the price that those are not repeated.
+   */
+  admit(call: Place, chosen: Link, isHurried = false): Link | undefined {
     let link: Link | undefined;
+    let seals = false;
     for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
       if ((place.line as Line).isDisturbed) return undefined;
       const ahead = place.earlier?.call;
       if (ahead === undefined) continue;
-      if (!mayFollow(ahead, call) || (link !== undefined && link !== ahead.link)) return undefined;
+      // Nothing new follows a repeat.
+      if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return undefined;
+      seals ||= !mayFollow(ahead, call);
+      if ((seals && !isHurried) || (link !== undefined && link !== ahead.link)) return undefined;
       link = ahead.link as Link;
     }
+    if (seals && link === chosen) sealEarlier(call);
     if (link === undefined || link === chosen) return chosen;
     // A write that followed would keep a busy key at the former node for ever.
     return call.kind === Kind.read && link.isReady && !link.isAvoided ? link : undefined;
@@ -183,11 +191,16 @@ export class CallOrder {
 
 /**
  * Whether a call may go behind another on its connection. A write cannot follow a read, which would see it if it were repeated. It
- * cannot follow a write of the other kind, since a repeat could not be kept from passing it. Nothing new follows a repeat.
+ * cannot follow a write of the other kind, since a repeat could not be kept from passing it.
  */
 function mayFollow(ahead: Place, call: Place): boolean {
-  if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return false;
   return call.kind === Kind.read || (call.kind === ahead.kind && call.kind !== Kind.alone);
+}
+
+function sealEarlier(call: Place): void {
+  for (let place: Place | undefined = call; place !== undefined; place = place.sibling)
+    for (let { earlier } = place; earlier !== undefined && !earlier.isSealed; earlier = earlier.earlier)
+      earlier.isSealed = earlier.call.isSealed = true;
 }
 
 /** Whether a call has no earlier one in any of its lines. */
@@ -205,8 +218,10 @@ export function isFollowed(call: Place): boolean {
 
 /** Whether the answer to a read has come before the end of an earlier write, which may yet be repeated. Hot path. */
 export function isEarly(read: Place | undefined): boolean {
+  if (read?.isSealed === true) return false;
   for (let place = read; place?.kind === Kind.read; place = place.sibling)
-    if (place.earlier !== undefined && place.line?.first?.kind !== Kind.read) return true;
+    if (place.earlier !== undefined && !(place.line?.first?.kind === Kind.read && !place.line.first.isSealed))
+      return true;
   return false;
 }
 

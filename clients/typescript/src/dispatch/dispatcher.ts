@@ -19,6 +19,7 @@ import type { Random } from '../ports.js';
 import {
   abortedError,
   clusterResetError,
+  followedError,
   keyLengthError,
   lostRequestError,
   nodeUnreachableError,
@@ -44,6 +45,8 @@ import { SilenceWatch } from './silence-watch.js';
 import type { Statistics } from './statistics.js';
 
 const PROBE_TIMEOUT_MS = 10_000;
+/** After this share of its time, a write stops waiting for calls of another kind. Each of those may cost a round trip. */
+const HURRIED_SHARE = 0.25;
 /** A plain add waits no longer than this for reads and serial adds, since those may be waiting for a majority. */
 const PLAIN_ADD_WAIT_MS_MAX = 100;
 
@@ -272,9 +275,8 @@ export class Dispatcher implements OperationHandler {
         const caller = operation.prepared?.caller;
         if (isTooLateToRetry(operation, this.turn.nowMs())) continue;
         if (caller !== undefined) caller.onNodeLeft();
-        else if (!operation.isRepeatable) this.#strand(operation);
-        // If the node that it has left was alive, it would be given up at each node in turn.
-        else if (!link.main.isSilent || operation.leftLink?.main.isSilent !== false) sent.push(operation);
+        else if (operation.isRepeatable && this.#mayLeave(operation, link)) sent.push(operation);
+        else if (isPlainAdd(operation)) this.#strand(operation);
       }
       if (link.main.isSilent) for (const operation of sent) operation.leftLink ??= link;
       const unsent = link.queue.filter((operation) => this.#hasOtherNode(operation));
@@ -285,6 +287,11 @@ export class Dispatcher implements OperationHandler {
         ),
       );
     }
+  }
+
+  /** If a node that it has left was alive, it would be given up at each node in turn. So it then stays for half of its time. */
+  #mayLeave({ leftLink, sentAtMs, timeoutMs }: Operation, link: Link): boolean {
+    return !link.main.isSilent || leftLink?.main.isSilent !== false || this.turn.nowMs() - sentAtMs >= timeoutMs / 2;
   }
 
   #hasOtherNode({ form, prepared, hash }: Operation): boolean {
@@ -389,18 +396,23 @@ export class Dispatcher implements OperationHandler {
   #sendInTurn(operation: Operation, chosen: Link | undefined): void {
     const { operations } = this;
     const { place } = operation;
+    if ((operation.prepared?.caller?.place ?? place)?.isSealed === true) {
+      operations.fail(operation, followedError(operation.lastError));
+      return;
+    }
     if (chosen === undefined) {
       operations.park(operation);
       return;
     }
-    const link = place === undefined ? chosen : operations.order.admit(place, chosen);
+    const beganAtMs = operation.deadlineAt - operation.timeoutMs;
+    const isHurried = this.turn.nowMs() - beganAtMs >= HURRIED_SHARE * operation.timeoutMs;
+    const link = place === undefined ? chosen : operations.order.admit(place, chosen, isHurried);
     if (place === undefined || link !== undefined) operations.sendOrQueue(operation, link ?? chosen);
     else if (passesStranded(place)) {
       operations.order.end(place, 'none');
       operations.sendOrQueue(operation, chosen);
     } else {
       operations.wait(operation, place);
-      const beganAtMs = operation.deadlineAt - operation.timeoutMs;
       if (isPlainAdd(operation) && this.turn.nowMs() < beganAtMs + PLAIN_ADD_WAIT_MS_MAX)
         operations.pool.setDueTime(operation, Math.min(operation.deadlineAt, beganAtMs + PLAIN_ADD_WAIT_MS_MAX));
     }

@@ -52,6 +52,9 @@ export class Operations {
   /** Operations that wait until a node is connected. */
   readonly #parked: OperationList = new OperationList();
   #queued = 0;
+  /** The operations that wait for earlier calls. They could be in flight or queued as well, so both limits count for them. */
+  #waiting = 0;
+  readonly #waitingMax: number;
   /** The number of internal operations (topology, ping). */
   #internalCount = 0;
   #whenIdle: (() => void) | undefined = undefined;
@@ -72,11 +75,12 @@ export class Operations {
     this.#scratch = scratch;
     this.#statistics = statistics;
     this.#maxQueued = settings.maxQueued;
+    this.#waitingMax = settings.maxQueued + settings.maxInFlight;
   }
 
   /** The number of operations that wait for a connection, for capacity on one, or for earlier calls. */
   get queued(): number {
-    return this.#queued;
+    return this.#queued + this.#waiting;
   }
 
   /** The number of unfinished operations, without internal ones. */
@@ -128,9 +132,13 @@ export class Operations {
 
   /** Holds an operation until `CallOrder` says that its turn may have come. */
   wait(operation: Operation, place: Place): void {
+    if (this.#waiting >= this.#waitingMax && operation.attempts === 0) {
+      this.fail(operation, queueFullError(this.#maxQueued));
+      return;
+    }
     operation.state = State.waiting;
     place.waiting = operation;
-    this.#queued++;
+    this.#waiting++;
   }
 
   /** Lets a plain write end with a later one to its key, whose next attempt is then stamped above the bounds of both. */
@@ -213,10 +221,13 @@ export class Operations {
 
   leaveQueue(operation: Operation): void {
     const { list, place } = operation;
-    if (list !== undefined) list.remove(operation);
-    else if (place?.waiting === operation) place.waiting = undefined;
-    else return;
-    this.#queued--;
+    if (list !== undefined) {
+      list.remove(operation);
+      this.#queued--;
+    } else if (place?.waiting === operation) {
+      place.waiting = undefined;
+      this.#waiting--;
+    }
   }
 
   /** Takes an operation off the connection that it was sent on or waits for. */

@@ -10,6 +10,7 @@ const TICKS = 6;
 const PROBE_TICKS = 2;
 /** A longer pause of one node was a failure, and earns it no patience. */
 const PAUSE_TICKS_MAX = 25;
+const COMMON_PAUSE_TICKS_MAX = 100;
 const PAUSE_HALF_LIFE_MS = 7000;
 /** A connection that has only long polls is probed once in so many ticks. */
 const IDLE_TICKS = 10;
@@ -134,7 +135,7 @@ export class SilenceWatch {
     pulse.silentTicks = 0;
     if (ticks <= PAUSE_TICKS_MAX) pulse.pause.note(ticks, nowMs);
     else if ([...this.#watched].some(({ main }) => main !== link.main && main.isSilent))
-      this.#commonPause.note(ticks, nowMs);
+      this.#commonPause.note(Math.min(ticks, COMMON_PAUSE_TICKS_MAX), nowMs);
   }
 
   #probe(link: Link, pulse: Pulse, sentAtMs: number): void {

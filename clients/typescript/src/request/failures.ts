@@ -84,6 +84,17 @@ export function repeatFailedError(error: MemDbError): MemDbError {
   return new MemDbError(code, message, { outcome: 'unknown', retryable, node, isLasting, cause });
 }
 
+/** The error of a call that is not sent again, since it might pass a later write. */
+export function followedError(last: MemDbError | undefined): MemDbError {
+  const why = last === undefined ? 'Its node was lost' : withoutOutcome(last.message);
+  const message = `${why}. It was not sent again, since a later write to its key had followed it.`;
+  return new MemDbError(last?.code ?? 'unavailable', message, {
+    outcome: 'not-applied',
+    retryable: false,
+    node: last?.node,
+  });
+}
+
 export function unreachableError(timeoutMs: number, reason: string): MemDbError {
   return new MemDbError('unavailable', `No node of the cluster answered within ${timeoutMs} ms: ${reason}`);
 }

@@ -58,6 +58,8 @@ export class Place {
   isInDoubt = false;
   /** Whether it cannot be repeated, and its node has gone silent. */
   isStranded = false;
+  /** Whether a write that could not wait has followed it, so that it must never be sent again. */
+  isSealed = false;
   /** Whether a later write may have taken effect. `overwritten`: a plain one has, on at least as many replicas. */
   passed: 'no' | 'passed' | 'overwritten' = 'no';
   /** The floor of the write that has overwritten it. */

@@ -45,6 +45,7 @@ class Run extends ClientRun {
     this.#db = libraryClient(this.#cluster, world.createPorts('program', true), {
       maxInFlight: random.pick([2, 8, 4096]),
       maxQueued: random.pick([30, 100_000, 100_000]),
+      timeoutMs: random.pick([200, 2000, 2000]),
       connectionsPerNode: random.pick([1, 1, 3]),
       silentAfterMs: random.pick([6, 60, 60]),
     });
