@@ -318,7 +318,7 @@ spec:
             - { name: MEMDB_REDIS_CLUSTER_LISTEN, value: "[::]:7000" }
             - { name: MEMDB_REDIS_CLUSTER_ADVERTISE, value: "memdb-redis.$(NAMESPACE).svc.cluster.local:7000" }
             # Two thirds of what the memory limit leaves beyond 384 MiB for each process.
-            - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1512MiB }
+            - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1338MiB }
           # Reading the log takes as long as there is data.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: HTTP }

@@ -1,27 +1,40 @@
 /** The formula for the memory of a server (docs/reference/sizing.md#memory). The Helm chart repeats it. */
 
 const MiB: number = 2 ** 20;
-/** For what clients make a node keep, and for replicated writes that are ahead of compaction. */
-const PERCENT = 110;
-/** For the runtime, its garbage, and what admission lets in. */
-const BYTES_PER_PROCESS: number = 384 * MiB;
-/** What a machine, unlike a container, needs for its operating system. */
-const SYSTEM_BYTES: number = 192 * MiB;
+
+/** The factor is for what clients make a node keep, and for replicated writes that are ahead of compaction. */
+const USUAL: Rule = { percent: 110, bytesPerProcess: 576 * MiB };
+/** A small node has less garbage, and may go by this one. */
+const SMALL: Rule = { percent: 150, bytesPerProcess: 384 * MiB };
+
+interface Rule {
+  readonly percent: number;
+  /** For the runtime, its garbage, and what admission lets in. */
+  readonly bytesPerProcess: number;
+}
+
+function neededBy({ percent, bytesPerProcess }: Rule, maxMemoryBytes: number, processes: number): number {
+  return Math.ceil((percent * maxMemoryBytes) / 100 / MiB) * MiB + processes * bytesPerProcess;
+}
+
+function allowedBy({ percent, bytesPerProcess }: Rule, residentBytes: number, processes: number): number {
+  return Math.floor((100 * (residentBytes - processes * bytesPerProcess)) / percent / MiB) * MiB;
+}
 
 export function residentBytesFor(maxMemoryBytes: number, processes = 1): number {
-  return Math.ceil((PERCENT * maxMemoryBytes) / 100 / MiB) * MiB + processes * BYTES_PER_PROCESS;
+  return Math.min(neededBy(USUAL, maxMemoryBytes, processes), neededBy(SMALL, maxMemoryBytes, processes));
 }
 
 /** The highest `storage.max_memory` for a container, in whole MiB. */
 export function maxMemoryWithin(residentBytes: number, processes: number): number {
-  return Math.floor((100 * (residentBytes - processes * BYTES_PER_PROCESS)) / PERCENT / MiB) * MiB;
+  return Math.max(allowedBy(USUAL, residentBytes, processes), allowedBy(SMALL, residentBytes, processes));
 }
 
-/** Likewise for a machine that runs nothing else. */
-export function maxMemoryOfMachine(machineBytes: number, processes = 1): number {
-  return maxMemoryWithin(machineBytes - SYSTEM_BYTES, processes);
+/** Likewise for a machine with one node. The rule for small nodes would leave nothing to its operating system. */
+export function maxMemoryOfMachine(machineBytes: number): number {
+  return allowedBy(USUAL, machineBytes, 1);
 }
 
 export function machineBytesFor(maxMemoryBytes: number): number {
-  return residentBytesFor(maxMemoryBytes) + SYSTEM_BYTES;
+  return neededBy(USUAL, maxMemoryBytes, 1);
 }

@@ -26,8 +26,8 @@ resources:
   requests:
     cpu: "1"
   limits:
-    # storage.max_memory follows from this: ten elevenths of what it leaves beyond 384 MiB for each process.
-    # Pods of 2Gi have room for applications with limits of 1008 MiB together.
+    # storage.max_memory follows from this: ten elevenths of what it leaves beyond 576 MiB for each process.
+    # Pods of 2Gi have room for applications with limits of 892 MiB together.
     memory: 2Gi
 
 persistence:

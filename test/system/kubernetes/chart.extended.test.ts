@@ -79,11 +79,11 @@ test('the chart passes helm lint, and the plain manifest is what it renders', (t
 test('max_memory is the most that the memory limit allows without a warning, unless it is set', (t) => {
   if (!hasPrograms(t, ['helm'])) return;
   for (const [memory, bytes, processes, fitsMiB] of [
-    ['2Gi', 2048 * MiB, 1, 1512],
-    ['1.5Gi', 1536 * MiB, 2, 698],
-    ['1G', 1e9, 1, 517],
-    [3e9, 3e9, 1, 2251],
-    ['455Mi', 455 * MiB, 1, 64],
+    ['2Gi', 2048 * MiB, 1, 1338],
+    ['1.5Gi', 1536 * MiB, 2, 512],
+    ['1G', 1e9, 1, 379],
+    [3e9, 3e9, 1, 2077],
+    ['480Mi', 480 * MiB, 1, 64],
     ['64Gi', 65_536 * MiB, 1, 16_384],
   ] as const) {
     const { config, warnings } = nodeConfig(render(t, { processes, resources: { limits: { memory } } }), bytes);

@@ -18,11 +18,11 @@ const PEAK_BYTES_MAX = 1.1 * MEMORY_BYTES + MIB;
 const WRITERS = 24;
 const PATIENT = { timeoutMs: 20_000 };
 const STORES = ['plain', 'main', 'redis'] as const;
-const INCIDENTS = ['backup', 'outage', 'reload', 'counters'] as const;
+const INCIDENTS = ['backup', 'outage', 'reload', 'counters', 'join'] as const;
 
 /**
  * Three nodes hold as much as is said to fit, as plain keys or in one store of an application. Writers overwrite it as fast as they
- * can, amid a slow backup, a long outage, or a changed limit. No write may fail or be lost, and no node may outgrow its machine.
+ * can, amid a slow backup, a long outage, a join, or a changed limit. No write may fail or be lost, and no node may outgrow its machine.
  */
 export function simulateFullMemory(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed, { memoryBytesMax: MEMORY_BYTES }).play(options, 'full-memory', 2);
@@ -43,7 +43,8 @@ class Run extends RedisRun {
 
   constructor(seed: number, storage: { memoryBytesMax: number }) {
     super(seed, 'full-memory', () => ({
-      nodes: 3,
+      nodes: 4,
+      initialMembers: 3,
       segmentBytes: 256 * KIB,
       valueBytesMax: 16 * KIB,
       replayFuelMax: 1_000_000,
@@ -76,10 +77,11 @@ class Run extends RedisRun {
   protected async incident(): Promise<void> {
     const { cluster, random } = this;
     const kind = random.pick(INCIDENTS);
-    const name = random.pick(cluster.names);
+    const { name } = random.pick(this.#running);
     this.begin(kind, name);
     if (kind === 'backup') await this.#overwriteDuring(this.#backUp(name));
     else if (kind === 'outage') await this.#outage(name);
+    else if (kind === 'join') await this.#overwriteDuring(this.#join());
     else if (kind === 'reload') await this.#changeLimit();
     else await this.#addToCounters();
     await this.pass(3000);
@@ -117,7 +119,7 @@ class Run extends RedisRun {
     await this.#overwriteDuring(this.#sleep(random.between(100, 1000)), 1);
     cluster.awaitReady();
     await this.pass(6000);
-    const other = random.pick(cluster.names.filter((one) => one !== name));
+    const other = random.pick(this.#running.filter((one) => one.name !== name)).name;
     cluster.crash(other, { powerLoss: false });
     await this.pass(3000);
     await this.#readBack();
@@ -125,11 +127,17 @@ class Run extends RedisRun {
     cluster.awaitReady();
   }
 
+  async #join(): Promise<void> {
+    const { cluster, world } = this;
+    if (!world.isRunning('n4')) cluster.start(['n4']);
+    while (cluster.topology?.nodes.length !== 4 || cluster.topology.pending !== undefined) await this.#sleep(20);
+  }
+
   async #changeLimit(): Promise<void> {
     for (const bytes of [this.random.pick([0, 2 * MEMORY_BYTES]), MEMORY_BYTES]) {
       this.#peakBytesMax = Number.POSITIVE_INFINITY;
       this.#storage.memoryBytesMax = bytes;
-      for (const name of this.cluster.names) this.cluster.reload(name);
+      for (const { name } of this.#running) this.cluster.reload(name);
       await this.#overwrite(0.6);
     }
     this.#peakBytesMax = PEAK_BYTES_MAX;
