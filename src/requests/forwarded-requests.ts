@@ -101,6 +101,8 @@ export class ForwardedRequests<Operation> {
     forwarded.overwritten = undefined;
     forwarded.window = 0;
     forwarded.order = 0;
+    // Not only when the slot's next request is sent: that one may be held, and this one's reply may still come.
+    forwarded.use = (forwarded.use + 1) & 0xffff;
     this.#free.push(forwarded);
   }
 
