@@ -26,6 +26,7 @@ for (const workload of [
   'storage-settings',
   'full-memory',
   'transactions-inside',
+  'checkouts-inside',
   'locks-outside',
   'ordered-moves-inside',
 ]) {
