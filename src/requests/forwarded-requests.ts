@@ -35,6 +35,8 @@ export class ForwardedRequest<Operation> {
   /** A serial operation. It `isHeld` while it waits for its key's window, and has not been sent. */
   operation: Operation | undefined;
   isHeld = false;
+  /** Whether its client must repeat it, since only that knows which later writes it may not pass. */
+  isRepeatedByClient = false;
   arriving: ArrivingReply | undefined;
   readonly terms: Terms = new Terms();
   /** The rest is for `RepeatedWrites`. The window is 0 unless this node repeats the write. */
@@ -97,7 +99,7 @@ export class ForwardedRequests<Operation> {
   remove(forwarded: ForwardedRequest<Operation>): void {
     this.inFlight.remove(forwarded);
     forwarded.target = forwarded.replicas = forwarded.body = forwarded.operation = forwarded.arriving = undefined;
-    forwarded.isHeld = forwarded.isPassed = forwarded.isOverwritten = false;
+    forwarded.isHeld = forwarded.isRepeatedByClient = forwarded.isPassed = forwarded.isOverwritten = false;
     forwarded.overwritten = undefined;
     forwarded.window = 0;
     forwarded.order = 0;
@@ -110,6 +112,17 @@ export class ForwardedRequests<Operation> {
   to(member: number): ForwardedRequest<Operation>[] {
     const sent = this.slots.filter((one) => one.target !== undefined && one.member === member && !one.isOverwritten);
     return sent.sort((a, b) => a.order - b.order);
+  }
+
+  /** Leaves the repeats of a client's serial write, and of those before it, to the client. */
+  leaveRepeatsToClient({ target, hash }: ForwardedRequest<Operation>): void {
+    const session = target?.session as object;
+    // The newest come first.
+    for (let sent = this.inFlight.first(saltedHash(session, hash)); sent !== undefined; sent = sent.following) {
+      if (sent.hash !== hash || sent.target?.session !== session || isRead(sent.opcode) || sent.isPatient) continue;
+      if (sent.isRepeatedByClient) return;
+      sent.isRepeatedByClient = true;
+    }
   }
 
   /** Whether `session` has an unanswered read of a key with this hash. */

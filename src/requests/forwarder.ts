@@ -176,6 +176,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     forwarded.operation = operation;
     forwarded.member = member;
     forwarded.isHeld = true;
+    if (operation.terms.followedUpTo !== 0) this.requests.leaveRepeatsToClient(forwarded);
     const slot = hash & (WINDOW_SLOTS - 1);
     // Retries and questions go first, and what another node has sent is in that node's window.
     const mayWait = isPatient && !isRepeated && opcode !== Opcode.resolve && target?.identity === undefined;
@@ -357,7 +358,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   #retryAtOtherReplica(forwarded: ForwardedRequest<Operation>, next: number): boolean {
     const { body, operation, isHeld, terms, opcode } = forwarded;
     if (next === 0) return false;
-    if (operation !== undefined) {
+    if (forwarded.isRepeatedByClient) this.#failRequest(forwarded, unansweredError(opcode, false, true));
+    else if (operation !== undefined) {
       this.#freeSlot(forwarded);
       this.sender.onLost(operation, next, !isHeld);
     } else if (forwarded.window !== 0) return this.#repeatWrite(forwarded, next, true);

@@ -75,6 +75,8 @@ export class SerialCall<Result> implements SerialCaller {
   #era: number;
   #freshIds = 0;
   #attempts = 0;
+  /** How many of them a sound node has given back, so that the next one went to it again. */
+  #stays = 0;
   /** True once an earlier attempt of this operation may have been applied. */
   #isRepeated = false;
   /** The error to report unless an attempt still in flight succeeds. Once it is set, no more attempts are sent. */
@@ -145,7 +147,7 @@ export class SerialCall<Result> implements SerialCaller {
     const isOriginal = !this.#isRepeated;
     const isHedge = this.#openAttempts.some(({ operation }) => operation?.role === 'main');
     if (!isHedge && this.place !== undefined) dispatcher.operations.order.comeBack(this.place);
-    const target = { kind: 'owners', name: ask, skip: this.#attempts++ } as const;
+    const target = { kind: 'owners', name: ask, skip: this.#attempts++ - this.#stays } as const;
     const operation = dispatcher.operations.pool.take();
     const attempt: Attempt = { operation, refusals: 0, isLeft: false };
     operation.opcode = ask.opcode;
@@ -286,6 +288,7 @@ export class SerialCall<Result> implements SerialCaller {
   #retryOrFail(error: MemDbError): void {
     this.#stopTimer();
     if (error.outcome === 'unknown' && error.retryable) this.#markRepeated();
+    if (error.code === 'connection-lost' && typeof error.node === 'number') this.#stays++;
     // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
     const { random } = this.#context.ports;
     const pauseMs = this.#attempts === 1 ? 0 : backoffMs(this.#attempts - 2, RETRY_FIRST_MS, RETRY_MAX_MS, random);

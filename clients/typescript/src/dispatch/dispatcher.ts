@@ -375,7 +375,9 @@ export class Dispatcher implements OperationHandler {
         operations.fail(operation, operation.lastError);
         return;
       }
-      if (routes.takesTerms) operation.terms.followedUpTo = operations.order.followedUpTo(place);
+      // A follower names itself, so that a node which forwards it leaves the repeats to this client.
+      const own = isFirst(place) ? 0 : (caller?.sequence ?? 0);
+      if (routes.takesTerms) operation.terms.followedUpTo = operations.order.followedUpTo(place) || own;
     }
     this.#sendInTurn(operation, routes.pick(hash, skip + operation.skip));
   }
