@@ -91,6 +91,10 @@ const FIRST_FORMATS = {
   repeats: 8,
   /** Nodes route around a peer after a short silence, and refuse the probe of a client while they cannot serve. */
   quickSilence: 8,
+  /** One record ends the expired entries of a counter. */
+  seals: 8,
+  /** Nodes tell each other which scopes of atomic databases are in use. */
+  standbyOrders: 8,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -1,5 +1,6 @@
 import { type CounterAdd, CounterEntryList, capabilitiesOf, partitionOfHash } from '@memdb/protocol';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import { isSeal } from '../model/counter-entry.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -119,11 +120,15 @@ export class CounterAdds extends WriteQueues {
     const lowest = store.entries.generationOf(partition);
     let ended = -1;
     let ids = 0;
+    let sealed: number | undefined;
     for (let index = 0; index < entries.count; index++) {
       const isRemoval = entries.isRemoval(index);
       if (isRemoval && entries.counterpartOf(index) !== -1) continue;
       ids++;
       if (entries.node(index) !== self || entries.generation(index) < lowest) continue;
+      // A seal may have ended a later state of this id, which a replica that is away still has.
+      if (isRemoval) sealed ??= newestSealOf(entries);
+      if (isRemoval && entries.counter(index) <= (sealed ?? 0)) continue;
       const mayBePurged = isRemoval && entries.counter(index) < store.entries.surveyedCounterOf(partition);
       const heldMs = entries.expiresAtMs(index);
       if (heldMs === expiresAtMs && !mayBePurged && !(isRemoval && hasLargeSums(entries, index))) return index;
@@ -162,6 +167,13 @@ export class CounterAdds extends WriteQueues {
       if (member !== self) streams[member]?.enqueueCounterRecordAfterSync(segment, offset, bytes, lsn);
     }
   }
+}
+
+function newestSealOf(entries: CounterEntryList): number {
+  let counter = 0;
+  for (let index = 0; index < entries.count; index++)
+    if (isSeal(entries, index)) counter = Math.max(counter, entries.counter(index));
+  return counter;
 }
 
 /** Going on from such a removal would take much of the 64 bits that the new counter's sums have. */

@@ -1,4 +1,5 @@
 import { CounterEntryList } from '@memdb/protocol';
+import { isSeal, sealEnds } from '../model/counter-entry.js';
 
 const SCRATCH_ENTRIES = new CounterEntryList();
 
@@ -36,7 +37,7 @@ export class MergedCounterEntries {
     return isComplete;
   }
 
-  /** Drops what has expired at `wallMs`, and the entries that a removal has ended. Call it after the last `add`. */
+  /** Drops what has expired at `wallMs`, and the entries that a removal or a seal has ended. Call it after the last `add`. */
   dropEnded(wallMs: number): void {
     const { list } = this;
     let ended: Set<number> | undefined;
@@ -44,6 +45,8 @@ export class MergedCounterEntries {
       const entry = list.isRemoval(index) ? list.counterpartOf(index) : -1;
       if (entry !== -1 && list.counter(entry) <= list.counter(index)) ended = (ended ?? new Set<number>()).add(entry);
       if (list.hasExpired(index, wallMs)) ended = (ended ?? new Set<number>()).add(index);
+      else if (isSeal(list, index))
+        for (const other of sealedBy(list, index)) ended = (ended ?? new Set<number>()).add(other);
     }
     if (ended === undefined) return;
     const holders = this.#upToDateReplicasByEntry;
@@ -107,6 +110,14 @@ export class MergedCounterEntries {
       entries.subtractedLow(index),
     );
   }
+}
+
+function sealedBy(list: CounterEntryList, seal: number): number[] {
+  return Array.from({ length: list.count }, (_, index) => index).filter(
+    (index) =>
+      (!list.isRemoval(index) || isSeal(list, index)) &&
+      sealEnds(list.counter(seal), list.expiresAtMs(seal), list.counter(index), list.expiresAtMs(index)),
+  );
 }
 
 /**

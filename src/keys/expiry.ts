@@ -1,13 +1,14 @@
-import { keyHash } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { recordHash } from '../model/counter-entry.js';
 import { EARLY_DELETION_THRESHOLD_BYTES } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
 import type { ExpiredRecord } from '../storage/index/expired-keys.js';
+import type { Segment } from '../storage/log/segment.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
-import type { Remover } from './remover.js';
+import type { Removal, Remover } from './remover.js';
 
 /**
  * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s. The lower rate
@@ -39,6 +40,9 @@ export interface ExpiryOptions {
   readonly store: Store;
   readonly turn: Turn;
   readonly remover: Remover;
+  /** These two shrink an expired counter, whose record has been verified: its entries, and its register. */
+  readonly sealer: { seal(segment: Segment, offset: number, hash: number): Removal };
+  readonly forgetting: { emptyRegister(segment: Segment, offset: number): boolean };
   /** Whether purging (the cluster-wide erasure of deleted and expired keys) is blocked, as by an unreachable member. */
   readonly isPurgeBlocked: () => boolean;
   /** Until then a restarted node may have read no other clock. */
@@ -48,7 +52,8 @@ export interface ExpiryOptions {
 /**
  * Deletes some expired values early, ahead of the periodic purge (docs/design/quorum.md#expiry-and-eviction): large
  * values while memory is low, those of an application that is near its limit or cannot be purged, and values of
- * Paxos-managed keys while clients watch for changes, since a client may be waiting for a lock to expire.
+ * Paxos-managed keys while clients watch for changes, since a client may be waiting for a lock to expire. Expired counters
+ * shrink likewise.
  */
 export class Expiry {
   readonly #options: ExpiryOptions;
@@ -85,7 +90,8 @@ export class Expiry {
       const owner = store.applications.ownerOfRecord(segment.view, offset);
       if (owner !== undefined) owner.expiredFoundMs = turn.nowMs;
       const isWanted =
-        (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) ||
+        (isShort &&
+          (segment.kindAt(offset) > RecordKind.serial ? isPurgeBlocked() : bytes > EARLY_DELETION_THRESHOLD_BYTES)) ||
         (isWatched && segment.kindAt(offset) === RecordKind.serial) ||
         (owner !== undefined && (owner.isHalfFull || isPurgeBlocked()));
       if (!isWanted) continue;
@@ -103,22 +109,33 @@ export class Expiry {
 
   /** Returns how many it has deleted. */
   #delete(records: readonly ExpiredRecord[], owner: ApplicationTally | undefined, most: number): number {
-    const { store, turn, remover, hashSeed } = this.#options;
+    const { store } = this.#options;
     let deleted = 0;
-    for (const { segment, offset, bytes: size, expiredAtMs } of records) {
+    for (const record of records) {
       if (deleted === most) break;
-      const { bytes, view } = segment;
-      verifyRecord(segment, offset);
-      const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
-      const cause = turn.wallMs - expiredAtMs > FIRST_REPLICA_MS ? 'overdue-expiry' : 'expiry';
-      const outcome = remover.remove(segment, offset, hash, cause);
+      const outcome = this.#remove(record);
       if (outcome === 'no-capacity') break;
       if (outcome === 'skipped') continue;
       deleted++;
       const limitBytes = owner?.application.limitBytes ?? store.bounds.memoryBytesMax / 2;
-      if (limitBytes !== 0) this.#earn(size, limitBytes);
+      if (limitBytes !== 0) this.#earn(record.bytes, limitBytes);
     }
     return deleted;
+  }
+
+  #remove({ segment, offset, expiredAtMs }: ExpiredRecord): Removal {
+    const { turn, remover, sealer, forgetting, hashSeed } = this.#options;
+    const { bytes, view } = segment;
+    verifyRecord(segment, offset);
+    const kind = segment.kindAt(offset);
+    const isOverdue = turn.wallMs - expiredAtMs > FIRST_REPLICA_MS;
+    // Until then a proposer whose clock is behind may need its last window.
+    if (kind === RecordKind.register)
+      return isOverdue && forgetting.emptyRegister(segment, offset) ? 'removed' : 'skipped';
+    const hash = recordHash(kind, bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
+    const cause = isOverdue ? 'overdue-expiry' : 'expiry';
+    if (kind <= RecordKind.serial) return remover.remove(segment, offset, hash, cause);
+    return remover.isResponsibleFor(segment, offset, hash, cause) ? sealer.seal(segment, offset, hash) : 'skipped';
   }
 
   /** The other replicas delete as much as this one does. */

@@ -28,6 +28,8 @@ export interface RemoverOptions {
   readonly serial: PaxosValueRemover;
 }
 
+export type Removal = 'removed' | 'skipped' | 'no-capacity';
+
 /** Every replica is responsible for a plain value whose expiry is overdue. */
 type RemovalCause = 'eviction' | 'expiry' | 'overdue-expiry';
 
@@ -71,12 +73,7 @@ export class Remover {
    * Deletes, on all replicas, the value in the record at `offset`. Skips it if another replica is responsible, or if
    * the key has operations in flight. The caller has verified the record's checksum.
    */
-  remove(
-    segment: Segment,
-    offset: number,
-    hash: number,
-    cause: RemovalCause = 'eviction',
-  ): 'removed' | 'skipped' | 'no-capacity' {
+  remove(segment: Segment, offset: number, hash: number, cause: RemovalCause = 'eviction'): Removal {
     const { store, sets, streams, self, serial } = this.#options;
     const { bytes, view } = segment;
     const keyLength = recordKeyLength(view, offset);

@@ -1,5 +1,15 @@
-import { counterHash, keyHash, readCounter, writeCounter } from '@memdb/protocol';
-import { ENTRY_ID_BYTES, isEntryKind, RecordKind } from './record.js';
+import { type CounterEntryList, counterHash, keyHash, readCounter, writeCounter } from '@memdb/protocol';
+import {
+  ENTRY_ID_BYTES,
+  isEntryKind,
+  kindOf,
+  RECORD_HEADER_BYTES,
+  RecordKind,
+  recordCounter,
+  recordExpiresAtMs,
+  recordKeyLength,
+  recordKindLength,
+} from './record.js';
 
 /**
  * The record of one entry of a counter (docs/design/log-format.md). A counter has an entry for each node and generation that
@@ -21,6 +31,27 @@ export function writeCounterEntryId(view: DataView, at: number, node: number, ge
  */
 export function entryGeneration(view: DataView, at: number): number {
   return readCounter(view, at + 2);
+}
+
+/**
+ * A **seal** is a removal with an expiry whose generation is its own Lamport counter, as that of no entry is. It ends the entries and
+ * seals of its counter that are older and expire no later (docs/design/counters.md#seals).
+ */
+export function isSeal(entries: CounterEntryList, index: number): boolean {
+  return (
+    entries.isRemoval(index) && entries.expiresAtMs(index) !== 0 && entries.generation(index) === entries.counter(index)
+  );
+}
+
+export function isSealAt(view: DataView, offset: number): boolean {
+  if (kindOf(recordKindLength(view, offset)) !== RecordKind.counterRemoval) return false;
+  const idAt = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset) - ENTRY_ID_BYTES;
+  return recordExpiresAtMs(view, offset) !== 0 && entryGeneration(view, idAt) === recordCounter(view, offset);
+}
+
+/** Whether a seal with the first stamp and expiry ends an entry or seal with the second. */
+export function sealEnds(sealCounter: number, sealMs: number, counter: number, expiresAtMs: number): boolean {
+  return counter < sealCounter && expiresAtMs !== 0 && expiresAtMs <= sealMs;
 }
 
 /** The hash under which a record is indexed: that of its key, or of the name of its counter. Hot path. */

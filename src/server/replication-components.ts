@@ -11,6 +11,7 @@ import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
 import { appendCounterToPage } from '../counters/scanned.js';
+import { Sealer } from '../counters/sealer.js';
 import { type EvictionLimits, Evictor } from '../keys/evictor.js';
 import type { Expirations } from '../keys/expirations.js';
 import { Expiry } from '../keys/expiry.js';
@@ -280,7 +281,13 @@ export class ReplicationComponents {
       },
     });
     const remover = new Remover({ ...shared, serial: this.serialMaintenance });
-    this.#expiry = new Expiry({ ...shared, remover, isPurgeBlocked: () => this.purger.isBlocked });
+    this.#expiry = new Expiry({
+      ...shared,
+      remover,
+      sealer: new Sealer(shared),
+      forgetting: this.#forgetting,
+      isPurgeBlocked: () => this.purger.isBlocked,
+    });
     const evictor = eviction && new Evictor({ ...shared, remover, expiry: this.#expiry, limits: eviction });
     this.#evictor = evictor;
     shared.commands.growth.canEvictFor = evictor?.canFreeMemoryFor.bind(evictor);

@@ -1,4 +1,5 @@
 import { Namespace, SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
+import { Effect } from '../../model/change.js';
 import { nameHash, RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../../model/record.js';
 import { hasJournal } from '../../model/retry-bytes.js';
 import { readPaxosHeaderIntoScratch, recordHasValue } from '../../model/serial-record.js';
@@ -7,6 +8,7 @@ import type { Segment } from '../../storage/log/segment.js';
 import { verifyRecord } from '../../storage/log/verify-record.js';
 import type { Store } from '../../storage/store.js';
 import type { SerialCoordinator } from '../coordinator.js';
+import { withLastDeletion } from '../counter-add.js';
 import type { ProposalDraft } from '../draft.js';
 import { DEDUPLICATION_ID_RETENTION_MS } from '../id-retention.js';
 import { SerialOperation } from '../operation.js';
@@ -35,6 +37,7 @@ export class Forgetting {
   /** The age of a record follows from its LSN, which unlike a stamp depends on no other node. */
   readonly #logEnds: LamportClockHistory = new LamportClockHistory(REST_MS.deleted);
   #sampledAtMs: number = Number.NEGATIVE_INFINITY;
+  #nowMs = 0;
 
   constructor(options: ForgettingOptions) {
     this.#options = options;
@@ -43,6 +46,7 @@ export class Forgetting {
   /** A node at rest does several `ticks` at once. */
   tick(nowMs: number, ticks: number): void {
     const { store } = this.#options;
+    this.#nowMs = nowMs;
     if (nowMs - this.#sampledAtMs >= SAMPLE_MS) {
       this.#sampledAtMs = nowMs;
       this.#logEnds.sample(nowMs, store.lastLsn);
@@ -59,11 +63,18 @@ export class Forgetting {
       const isDue =
         segment.lsnAt(offset) <= (recordHasValue(segment.view, offset) ? usualLsn : deletedLsn) ||
         store.applications.ownerOfRecord(segment.view, offset)?.needsForgetting === true;
-      if (isDue && this.#startRound(segment, offset, nowMs) && --left === 0) return;
+      if (isDue && this.#startRound(segment, offset, Effect.keep) && --left === 0) return;
     }
   }
 
-  #startRound(segment: Segment, offset: number, nowMs: number): boolean {
+  /** Starts a round that drops the parts and all ids of an expired register, once it has rested for as long as a purge would ask. */
+  emptyRegister(segment: Segment, offset: number): boolean {
+    const { store } = this.#options;
+    const restedLsn = this.#logEnds.counterAt(this.#nowMs - (store.needsPurges ? REST_MS.crowded : REST_MS.usual));
+    return !store.isDiskFull && segment.lsnAt(offset) <= restedLsn && this.#startRound(segment, offset, Effect.remove);
+  }
+
+  #startRound(segment: Segment, offset: number, effect: number): boolean {
     const { hashSeed, serial, coordinator, pulls } = this.#options;
     const { bytes, view } = segment;
     verifyRecord(segment, offset);
@@ -76,17 +87,21 @@ export class Forgetting {
     if (!isResponsible || pulls.pageSourceOf(template.hash) !== 0 || coordinator.roundDriverOf(template) !== undefined)
       return false;
     template.change.stampCounter = readPaxosHeaderIntoScratch(view, offset).stampCounter;
-    template.deadlineMs = nowMs + TIMEOUT_MS;
+    template.change.effect = effect;
+    template.deadlineMs = this.#nowMs + TIMEOUT_MS;
     coordinator.add(coordinator.pool.copyOf(template));
     return true;
   }
 }
 
 /** Applies a `forget`, unless the key has been written since it was found at rest. */
-export function forget({ head, remembered }: ProposalDraft, { change, result }: SerialOperation): Progress {
+export function forget(draft: ProposalDraft, { change, result }: SerialOperation): Progress {
+  const { head, remembered } = draft;
   result.kind = 'unmet';
   if (head.stampCounter !== change.stampCounter) return 'done';
-  remembered.dropOldestIds(head, SERIAL_OPERATIONS_MAX, Number.POSITIVE_INFINITY, remembered.count);
+  const empties = change.effect === Effect.remove;
+  remembered.dropOldestIds(head, empties ? 0 : SERIAL_OPERATIONS_MAX, Number.POSITIVE_INFINITY, remembered.count);
   remembered.replies = undefined;
+  if (empties) draft.parts = withLastDeletion(new Map(), draft.parts);
   return 'done';
 }

@@ -234,7 +234,7 @@ export class CounterEntries {
   }
 
   /**
-   * Appends this node's own updated entry, at `index` of the list, for the counter `bytes[nameStart, +nameLength)`.
+   * Appends this node's own updated entry or seal, at `index` of the list, for the counter `bytes[nameStart, +nameLength)`.
    * Returns its LSN. Call `Store.admission` first.
    */
   append(
@@ -246,7 +246,8 @@ export class CounterEntries {
     index: number,
   ): number {
     const record = this.#encodeEntry(bytes, nameStart, nameLength, list, index);
-    return this.#appendRecord(RecordKind.counterEntry, hash, record, list.counter(index), list.node(index));
+    const kind = list.isRemoval(index) ? RecordKind.counterRemoval : RecordKind.counterEntry;
+    return this.#appendRecord(kind, hash, record, list.counter(index), list.node(index));
   }
 
   /**
@@ -375,7 +376,7 @@ export class CounterEntries {
         );
       }
       if (order <= 0) return false;
-    } else if (removals.hasEnded(kind, hash, view, keyStart, keyLength, counter)) return false;
+    } else if (removals.hasEnded(kind, hash, view, keyStart, keyLength, counter, expiresAtMs)) return false;
     const partition = partitionOfHash(hash, index.partitions);
     if (
       node === this.#self &&

@@ -1,15 +1,20 @@
 import { partitionOfHash } from '@memdb/protocol';
+import { entryGeneration, isSealAt, sealEnds } from '../../model/counter-entry.js';
 import { entryBoundOf } from '../../model/purge-rules.js';
 import {
   COUNTER_ENTRY_NAMESPACE,
+  ENTRY_ID_BYTES,
+  isEntryKind,
   kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordCounter,
+  recordExpiresAtMs,
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
+import { sameBytes } from '../../model/same-bytes.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyIndex } from './hash-table.js';
@@ -30,7 +35,7 @@ interface Directory {
  * How an entry of a counter and its removal, which have one key, bear on each other in the index (docs/design/counters.md#deletions).
  * Each method moves the index's last lookup.
  *
- * Invariant: the index has no entry whose removal is as new as it is.
+ * Invariant: the index has no entry whose removal is as new as it is, and nothing that a seal ends.
  */
 export class CounterRemovals {
   readonly #directory: Directory;
@@ -49,15 +54,70 @@ export class CounterRemovals {
   }
 
   /** Whether an entry or removal that the index lacks has been removed or purged, and so must not come back. */
-  hasEnded(kind: number, hash: number, view: DataView, keyStart: number, keyLength: number, counter: number): boolean {
+  hasEnded(
+    kind: number,
+    hash: number,
+    view: DataView,
+    keyStart: number,
+    keyLength: number,
+    counter: number,
+    expiresAtMs: number,
+  ): boolean {
     const { watermarks, index } = this.#directory;
     const isCovered = counter < entryBoundOf(watermarks.of(partitionOfHash(hash, index.partitions)));
-    if (kind === RecordKind.counterRemoval)
+    const isRemoval = kind === RecordKind.counterRemoval;
+    const isSeal =
+      isRemoval && expiresAtMs !== 0 && entryGeneration(view, keyStart + keyLength - ENTRY_ID_BYTES) === counter;
+    if (isRemoval && !isSeal)
       return isCovered && this.counterOf(RecordKind.counterEntry, hash, view, keyStart, keyLength) === 0;
+    if (expiresAtMs !== 0 && this.#isSealed(hash, view, keyStart, keyLength, counter, expiresAtMs)) return true;
+    if (isSeal)
+      return isCovered && this.#endedBySeal(hash, view, keyStart, keyLength, counter, expiresAtMs).length === 0;
     return isCovered || counter <= this.counterOf(RecordKind.counterRemoval, hash, view, keyStart, keyLength);
   }
 
-  /** Erases the entry that the newly indexed removal at `offset` ends, if it does. */
+  #isSealed(hash: number, view: DataView, keyStart: number, keyLength: number, counter: number, ms: number): boolean {
+    const ends = (held: DataView, at: number): boolean =>
+      isSealAt(held, at) && sealEnds(recordCounter(held, at), recordExpiresAtMs(held, at), counter, ms);
+    return this.#locationsOf(hash, view, keyStart, keyLength, ends).length !== 0;
+  }
+
+  #endedBySeal(
+    hash: number,
+    view: DataView,
+    keyStart: number,
+    keyLength: number,
+    counter: number,
+    ms: number,
+  ): number[] {
+    const isEnded = (held: DataView, at: number): boolean =>
+      (kindOf(recordKindLength(held, at)) === RecordKind.counterEntry || isSealAt(held, at)) &&
+      sealEnds(counter, ms, recordCounter(held, at), recordExpiresAtMs(held, at));
+    return this.#locationsOf(hash, view, keyStart, keyLength, isEnded);
+  }
+
+  /** Those entries and removals of the counter with this entry's key that match. They are verified. */
+  #locationsOf(
+    hash: number,
+    view: DataView,
+    keyStart: number,
+    keyLength: number,
+    matches: (held: DataView, offset: number) => boolean,
+  ): number[] {
+    const { index, segments } = this.#directory;
+    const locations: number[] = [];
+    index.forEachKeyWithHash(hash, (location) => {
+      const [segment, at] = [segments.segmentAt(location), segments.offsetAt(location)];
+      const held = segment.view;
+      if (!isEntryKind(segment.kindAt(at)) || recordKeyLength(held, at) !== keyLength || !matches(held, at)) return;
+      verifyRecord(segment, at);
+      if (sameBytes(held, at + RECORD_HEADER_BYTES, view, keyStart, keyLength - ENTRY_ID_BYTES))
+        locations.push(location);
+    });
+    return locations;
+  }
+
+  /** Erases what the newly indexed removal at `offset` ends. */
   onIndexed(hash: number, view: DataView, offset: number): void {
     const { index, versions } = this.#directory;
     const [keyStart, keyLength] = [offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset)];
@@ -66,6 +126,10 @@ export class CounterRemovals {
     versions.hasLateArrival[index.foundPartition] = 1;
     if (counter !== 0 && counter <= recordCounter(view, offset))
       this.#directory.erase(hash, index.find(hash, view, keyStart, keyLength, COUNTER_ENTRY_NAMESPACE));
+    if (!isSealAt(view, offset)) return;
+    const [stamped, ms] = [recordCounter(view, offset), recordExpiresAtMs(view, offset)];
+    for (const location of this.#endedBySeal(hash, view, keyStart, keyLength, stamped, ms))
+      this.#directory.erase(hash, location);
   }
 
   /** Whether the record at `offset` is a removal that no purge may erase, since its entry has gone on. */

@@ -1,12 +1,19 @@
+import { serialOperations } from '@memdb/protocol';
+import { isSealAt } from '../../model/counter-entry.js';
 import { EARLY_DELETION_THRESHOLD_BYTES } from '../../model/limits.js';
-import { RecordKind } from '../../model/record.js';
-import { collectionBytes, collectionRootOffset, deletedOrExpiredAtMs } from '../../model/serial-record.js';
+import { RecordKind, recordExpiresAtMs } from '../../model/record.js';
+import {
+  collectionBytes,
+  collectionRootOffset,
+  deletedOrExpiredAtMs,
+  serialStateOffset,
+} from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
-/** Location of an expired value's record in the log. Its checksum has not been verified. */
+/** Location of the record of an expired value, or of an expired counter that can shrink. Its checksum has not been verified. */
 export interface ExpiredRecord {
   readonly segment: Segment;
   readonly offset: number;
@@ -33,6 +40,8 @@ export class ExpiredKeys {
   #keys = 0;
   #shortBytes = 0;
   #longBytes = 0;
+  /** What this step has found of each counter with expired entries. */
+  readonly #entriesByHash: Map<number, { -readonly [Field in keyof ExpiredRecord]: ExpiredRecord[Field] }> = new Map();
 
   constructor(directory: KeyDirectory) {
     this.#directory = directory;
@@ -70,10 +79,14 @@ export class ExpiredKeys {
     this.#keys *= MOVING_SUM_DECAY_FACTOR;
     this.#shortBytes *= MOVING_SUM_DECAY_FACTOR;
     this.#longBytes *= MOVING_SUM_DECAY_FACTOR;
-    const isComplete = this.#walk.step(slots, (_mixed, location) => {
+    this.#entriesByHash.clear();
+    const isComplete = this.#walk.step(slots, (mixed, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
-      if (segment.kindAt(offset) > RecordKind.serial) return;
+      if (segment.kindAt(offset) > RecordKind.serial) {
+        this.#visitCounter(mixed, segment, offset, found);
+        return;
+      }
       const goneMs = deletedOrExpiredAtMs(segment.kindAt(offset), segment.view, offset);
       this.#keys++;
       if (goneMs <= 0 || goneMs > nowMs) return;
@@ -89,5 +102,23 @@ export class ExpiredKeys {
       this.#counted = 0;
     }
     return found;
+  }
+
+  /** Finds a register that lists operations, and once each counter with several expired entries or seals. */
+  #visitCounter(mixed: number, segment: Segment, offset: number, found: ExpiredRecord[]): void {
+    const { view } = segment;
+    const kind = segment.kindAt(offset);
+    const goneMs = isSealAt(view, offset) ? recordExpiresAtMs(view, offset) : deletedOrExpiredAtMs(kind, view, offset);
+    if (goneMs <= 0 || goneMs > this.#nowMs) return;
+    const record = { segment, offset, bytes: segment.recordSizeAt(offset), expiredAtMs: goneMs };
+    const first = this.#entriesByHash.get(mixed);
+    if (kind === RecordKind.register) {
+      if (serialOperations(view, serialStateOffset(view, offset)) !== 0) found.push(record);
+    } else if (first === undefined) this.#entriesByHash.set(mixed, { ...record, bytes: 0 });
+    else {
+      if (first.bytes === 0) found.push(first);
+      first.bytes += record.bytes;
+      first.expiredAtMs = Math.max(first.expiredAtMs, goneMs);
+    }
   }
 }

@@ -12,6 +12,7 @@ import {
   RECORD_HEADER_BYTES,
   RecordKind,
   recordCounter,
+  recordExpiresAtMs,
   recordKeyLength,
   recordKindLength,
   recordNode,
@@ -272,7 +273,8 @@ export class KeyDirectory {
 
   #judgeAbsentEntry(kind: number, view: DataView, offset: number, hash: number): number {
     const [keyStart, keyLength] = [offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset)];
-    if (this.removals.hasEnded(kind, hash, view, keyStart, keyLength, recordCounter(view, offset)))
+    const [counter, expiresAtMs] = [recordCounter(view, offset), recordExpiresAtMs(view, offset)];
+    if (this.removals.hasEnded(kind, hash, view, keyStart, keyLength, counter, expiresAtMs))
       return this.#rejectAsBelowPurgeWatermark(partitionOfHash(hash, this.index.partitions));
     // The caller inserts at the slot of the last lookup.
     this.index.find(hash, view, keyStart, keyLength, namespaceOf(kind));

@@ -31,6 +31,14 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'seal-ends-lasting-adds',
+    why: 'The seal of a counter also ends the entries that never expire.',
+    workload: 'limiters',
+    file: 'dist/src/model/counter-entry.js',
+    find: 'counter < sealCounter && expiresAtMs !== 0 &&',
+    replace: 'counter < sealCounter &&',
+  },
+  {
     name: 'retried-add-forgets-its-sum',
     why: 'The retry of an admitted add is told what is left as if the counter were empty.',
     workload: 'limiters',

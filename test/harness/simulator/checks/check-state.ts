@@ -1,5 +1,5 @@
 import { CounterEntryList, partitionOfHash } from '@memdb/protocol';
-import { entryGeneration, recordHash } from '../../../../src/model/counter-entry.js';
+import { entryGeneration, isSeal, recordHash, sealEnds } from '../../../../src/model/counter-entry.js';
 import { entryBoundOf } from '../../../../src/model/purge-rules.js';
 import {
   ENTRY_ID_BYTES,
@@ -9,6 +9,7 @@ import {
   lengthOf,
   RECORD_HEADER_BYTES,
   RecordKind,
+  recordExpiresAtMs,
   recordFlags,
   recordKindLength,
 } from '../../../../src/model/record.js';
@@ -193,6 +194,9 @@ function holds({ store }: Node, hash: number, record: LoggedRecord, evicts: bool
       return index === -1 ? 0 : list.counter(index);
     });
     const watermark = store.partitionVersions.watermarkOf(partitionOfHash(hash, store.placement.partitions));
+    const expiresAtMs = recordExpiresAtMs(view, record.keyStart - RECORD_HEADER_BYTES);
+    const seals = Array.from({ length: list.count }, (_, at) => at).filter((at) => isSeal(list, at));
+    if (seals.some((at) => sealEnds(list.counter(at), list.expiresAtMs(at), record.counter, expiresAtMs))) return true;
     // A deletion sends its removals itself, and no stream owes them.
     return (
       record.kind === RecordKind.counterRemoval ||

@@ -1,4 +1,5 @@
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
+import { isEventKey } from '../actors/client/recipes.js';
 import { isTenantKey } from '../actors/client/tenants.js';
 import { readRedisKeys } from '../actors/redis-actor.js';
 import { isFillerKey } from '../actors/tenancy.js';
@@ -194,7 +195,7 @@ export class Judge {
     const clocks = this.#stage.faults.clockErrors(world.nowMs);
     const serialKeys = new Set(this.#stage.load.serial.keys);
     const isSerial = (key: string): boolean =>
-      serialKeys.has(key) || isRedisKey(key) || isTenantKey(key) || isFillerKey(key);
+      serialKeys.has(key) || isRedisKey(key) || isTenantKey(key) || isEventKey(key) || isFillerKey(key);
     checkLogs(cluster, history, isSerial, evicts, broken);
     checkStamps(history, final, evicts, broken);
     checkSerial(this.#stage.load.serial, cluster, clocks, broken);

@@ -7,6 +7,7 @@ import type { SimPorts } from '../../world/sim-world.js';
 import { Incidents } from '../collections/incidents.js';
 import { applicationClient, operatorOptions } from './application-access.js';
 import { Program } from './program.js';
+import { Recipes } from './recipes.js';
 
 const [SLOTS, CALLS_MAX] = [4, 40];
 const APPLICATION = { name: 'shop2', memory: 64 * 1024, databases: 1 };
@@ -17,7 +18,7 @@ interface Limiter {
   readonly clients: readonly Client[];
 }
 
-/** Rate limiters and quotas of programs that lose replies. Half of them lie in an application that is mostly at its limit. */
+/** Rate limiters and quotas of programs that lose replies. Half of them lie in an application that is mostly at its limit, beside the recipes. */
 export class Limiters extends Incidents {
   override readonly judgeMs: number = 60_000;
   readonly #programs: Program[];
@@ -25,6 +26,7 @@ export class Limiters extends Incidents {
   readonly #all: Limiter[] = [];
   readonly #inUse: Limiter[] = [];
   #tenant: Client | undefined;
+  #recipes: Recipes | undefined;
   #isFull = false;
   readonly #counts = { adds_admitted: 0, adds_refused: 0, adds_admitted_at_limit: 0 };
 
@@ -36,7 +38,7 @@ export class Limiters extends Incidents {
   }
 
   get activity(): Record<string, number> {
-    return this.#counts;
+    return { ...this.#counts, ...this.#recipes?.activity };
   }
 
   async #createApplication(): Promise<void> {
@@ -52,6 +54,7 @@ export class Limiters extends Incidents {
         access && applicationClient(cluster, this.#ports, access, { timeoutMs: 1500, connectTimeoutMs: 600_000 });
       await this.pause(200);
     }
+    this.#recipes = this.#tenant && new Recipes(this.context, this.#ports, this.#programs[0], this.#tenant);
   }
 
   protected async stage(): Promise<void> {
@@ -63,6 +66,7 @@ export class Limiters extends Incidents {
     await Promise.all([
       ...Array.from({ length: random.pick([1, 1, 1, 4]) }, () => this.#tryAdd(limiter)),
       random.chance(0.3) && this.#fill(),
+      this.#recipes?.stage(),
     ]);
   }
 
@@ -107,6 +111,7 @@ export class Limiters extends Incidents {
 
   async judge(): Promise<void> {
     const { world, broken } = this.context;
+    await this.#recipes?.judge();
     await Promise.all(
       this.#all.map(async ({ ledger, clients }) => {
         for (const problem of ledger.problems()) broken.add(problem, ledger.name);
