@@ -80,7 +80,7 @@ import {
   unknownOpcode,
 } from './refusals.js';
 import type { ReplicationComponents } from './replication-components.js';
-import { notPermitted, refusalOfName, refusalOfViewer, VIEWER_OPCODES } from './request-rights.js';
+import { notPermitted, refusalOfName, refusalOfScan, refusalOfViewer, VIEWER_OPCODES } from './request-rights.js';
 
 export interface ClientRequestsOptions {
   /** Takes a poll for the changes of an atomic database, or returns why it is refused. */
@@ -241,9 +241,11 @@ export class ClientRequests {
         return this.#onBatchRequest(request, bytes, view, body, end);
       case 'counters':
         return this.#onCounterRequest(request, bytes, view, body, end);
-      case 'scans':
-        this.#options.operations.scan(request, bytes, view, body, end);
-        return undefined;
+      case 'scans': {
+        const denial = rights && refusalOfScan(rights, opcode, bytes, view, body, end);
+        if (denial === undefined) this.#options.operations.scan(request, bytes, view, body, end);
+        return denial;
+      }
       case 'ranges':
         return this.#options.ranges.onRequest(request, bytes, view, body, end);
       case 'messages':

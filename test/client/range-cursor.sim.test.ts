@@ -137,6 +137,8 @@ for (const number of [0, 16]) {
     t.deepEqual(await keysOf(database, { prefix: 'b/' }), []);
     for (const options of [{ prefix: 'd/' }, { prefix: 'a/h' }, { start: 'd', end: 'e' }])
       t.regex(await failureOf(keysOf(database, options)), /^not-permitted.*read any of the names that .* "(d|a\/h)/);
+    if (number === 0)
+      t.regex(await failureOf(all(database.keys({ prefix: 'd/' }))), /^not-permitted.*begin with "d\/"/);
     t.deepEqual((await all(database.keys({ prefix: 'a/' }))).sort(), ['a/open/1', 'a/open/2']);
     for (const reverse of [false, true]) {
       const whole = stage.db.database(number).range({ limit: 1, reverse });

@@ -45,7 +45,6 @@ import {
   keyOf,
   keysOfAllKinds,
   may,
-  mayUseDatabase,
   nativeClientOf,
 } from '../harness/support/restricted-keys.js';
 import { writeFrame } from '../harness/support/wire.js';
@@ -144,8 +143,8 @@ const ROWS: readonly Row[] = [
   ['resolve', 'write counter', (name) => serial(name, { namespace: Namespace.counter })],
   ['publish', 'write channel', (channel) => encodeMessage({ channel, payload: VALUE, isSharded: false })],
   ['setMany', 'anything', () => Uint8Array.of(Consistency.quorum, 0, 0, 0)],
-  ['scan', 'anything', (prefix) => encodeScanRequest(START, prefix)],
-  ['counterScan', 'anything', (prefix) => encodeScanRequest(START, prefix)],
+  ['scan', 'read key', (prefix) => encodeScanRequest(START, prefix)],
+  ['counterScan', 'read counter', (prefix) => encodeScanRequest(START, prefix)],
   ['range', 'range of database 1', (prefix) => encodeRangeRequest({ ...RANGE, prefix: byteText(prefix) })],
   ['watch', 'anything', watch],
   ['backupOpen', 'backup', () => NO_BYTES],
@@ -165,7 +164,7 @@ function isAllowed(kind: Kind | 'viewer', need: Need, name: string, database: nu
   if (need === 'state' || need === 'admin' || kind === 'viewer') return need === 'state';
   if (need === 'anything') return true;
   if (need === 'backup') return kind === 'full' || kind === 'reader' || kind === 'keeper';
-  if (need === 'range of database 1') return mayUseDatabase(kind, 1);
+  if (need === 'range of database 1') return may(kind, 'read', name, 1);
   if (need === 'database 16') return keysOfAllKinds().rights(kind)?.allowsDatabase(16) !== false;
   const [access, what] = need.split(' ') as [Access, string];
   return may(kind, access, name, what === 'key' ? database : what === 'counter' ? 0 : undefined);

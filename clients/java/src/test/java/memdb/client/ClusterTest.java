@@ -166,6 +166,10 @@ class ClusterTest {
       RangeCursor rest = inside.range(folders.after(first.cursor().orElseThrow()));
       assertEquals("[b=v, c hash]", rest.stream().toList().toString());
       assertEquals(Optional.empty(), rest.cursor());
+      RangeCursor whole = db.range(Range.prefix("tree:").delimiter("/"));
+      whole.next();
+      RangeCursor crossed = inside.range(folders.after(whole.cursor().orElseThrow()));
+      assertEquals("[b=v, c hash]", crossed.stream().toList().toString());
     }
   }
 
@@ -402,7 +406,7 @@ class ClusterTest {
     assertEquals(Optional.of(soon), parts.get(0).expiresAt());
     assertEquals(Optional.empty(), parts.get(2).expiresAt());
     refusal(ErrorCode.BAD_REQUEST, () -> counter.delete(Consistency.ONE));
-    refusal(ErrorCode.BAD_REQUEST, () -> db.counter("ending", Consistency.ALL));
+    refusal(ErrorCode.BAD_REQUEST, () -> db.counter("ending", Option.fromNow()));
     counter.delete();
     assertEquals(List.of(), Checks.result(db.async().counter("ending").parts()));
     assertEquals(5, counter.add(5));
@@ -538,14 +542,13 @@ class ClusterTest {
     final Queue<Long> tickets = new LinkedBlockingQueue<>();
     volatile boolean isOver;
 
-    /** Reads and serial adds must not fail. A plain write may, when it was on its way to the node that died. */
+    /** No call may fail but a plain add, when it was on its way to the node that died. */
     void run() {
       while (!isOver) {
         String key = "kill/" + rounds.incrementAndGet();
-        if (failureOf(() -> db.set(key, key)) == null) {
-          written.add(key);
-          assertEquals(Optional.of(key), db.get(key));
-        }
+        db.set(key, key);
+        written.add(key);
+        assertEquals(Optional.of(key), db.get(key));
         Outcome failed = failureOf(() -> db.counter("kill/plain").addPlain(1, Consistency.QUORUM));
         if (failed == null) added.incrementAndGet();
         if (failed == Outcome.UNKNOWN) unknown.incrementAndGet();
