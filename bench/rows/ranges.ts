@@ -8,9 +8,10 @@ import { attempt, type Context, type Part, profileFolder } from '../context.js';
 import { type Caller, inTurns, longestCallMs, roundsOf } from '../generators/callers.js';
 import { startEtcd } from '../peers/etcd.js';
 import { type MemdbPeer, memdbTotal, withMemdb } from '../peers/memdb.js';
+import { measureAtomicRanges } from './atomic-ranges.js';
 import { atLeast, atMost, type Bound, type Row, rowOfCpu, rowOfFigures, rowOfRounds } from './row.js';
 
-const CHOICES = { loads: ['plain', 'update'], nodes: ['3', '12'] };
+const CHOICES = { loads: ['plain', 'update', 'atomic'], nodes: ['3', '12'] };
 const [KEYS, FEW_KEYS, SMALL_SCOPE_KEYS] = [1_000_000, 10_000, 1000];
 /** The queue loses this share of as many keys as the cluster has. */
 const DELETED_SHARE = 0.1;
@@ -34,9 +35,11 @@ export const ranges: Part = {
   async measure(context) {
     const { choices, keys = KEYS } = context.options;
     if (keys % FEW_KEYS !== 0) throw new Error(`--keys needs a multiple of ${FEW_KEYS}`);
+    const loads = chosen(choices, CHOICES, 'loads');
     for (const nodes of chosen(choices, CHOICES, 'nodes'))
-      for (const load of chosen(choices, CHOICES, 'loads'))
+      for (const load of loads.filter((name) => name !== 'atomic'))
         await attempt(context, `${load} on ${nodes}`, () => new Trial(context, load, Number(nodes), keys).run());
+    if (loads.includes('atomic')) await attempt(context, 'atomic', () => measureAtomicRanges(context, keys));
   },
 };
 

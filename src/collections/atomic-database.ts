@@ -426,15 +426,27 @@ export class AtomicDatabase extends WorkingSet {
     return this.keys.scan(cursor, count);
   }
 
-  /** The tree with the names of this stem; undefined if it has no room. Each call fills an incomplete one further. */
-  namesInOrder(stem: string): ScopeTree | undefined {
-    const { keys, treeBudget, pages } = this;
-    keys.order ??= new KeyOrder(treeBudget);
-    const tree = keys.order.scopes.use(stem);
+  get order(): KeyOrder {
+    this.keys.order ??= new KeyOrder(this.keys, this.treeBudget);
+    return this.keys.order;
+  }
+
+  /** The tree with the names of this stem, of which some may be no keys; undefined if it has no room. Each call builds it further. */
+  namesInOrder(stem: string): ScopeTree | 'building' | undefined {
+    const { order, treeBudget, pages } = this;
+    const tree = order.scopes.use(stem);
     const fuel = treeBudget === NO_BUDGET ? Number.POSITIVE_INFINITY : FILL_FUEL;
-    if (tree?.isComplete === false && !keys.order.fill(tree, keys.scan.bind(keys), pages.work, fuel)) return undefined;
-    if (tree?.isComplete === true) this.undecided.onListed();
+    if (tree === undefined || (!tree.isComplete && !order.fill(tree, pages.work, fuel))) return undefined;
+    if (!tree.isComplete || !order.isRepairedAfter(fuel)) return 'building';
+    this.undecided.onListed();
     return tree;
+  }
+
+  /** Whether a name that a tree has is that of a key, which may have expired. Otherwise the trees lose it. */
+  isStillStored(name: string): boolean {
+    const { exists } = this.keys.find(name);
+    if (!exists) this.order.note(name, false);
+    return exists;
   }
 
   /** The name of a random key for which `isWanted` holds; undefined if there is none. */

@@ -1,5 +1,5 @@
 import { CollectionType, databaseOfBytes } from '@memdb/protocol';
-import type { NameScopes } from '../model/ordered-names/name-scopes.js';
+import { NARROW_SCOPES_MAX, type NameScopes } from '../model/ordered-names/name-scopes.js';
 import type { CollectionSummary } from '../model/page.js';
 import type { Span } from '../model/span.js';
 import { trimHistories } from './absence-history.js';
@@ -10,6 +10,7 @@ import { type Collection, isSameJournal, type JournalledCollection, withFieldTim
 import type { Entry } from './entry.js';
 import { pagesSince } from './journal.js';
 import { Journalling } from './journalling.js';
+import type { KeyOrder } from './key-order.js';
 import { OneKey } from './one-key.js';
 import { catchingUp, emptyDatabase, open, opening, writeWhole } from './open.js';
 import type { PageReader } from './page-reader.js';
@@ -30,8 +31,6 @@ const BUSY_MS = 1000;
 const JOURNAL_AGE_MS_MAX = 30_000;
 /** After this time without a command, nobody waits for a long slice of a checkpoint. */
 const UNUSED_MS = 100;
-/** A replica that is not the proposer may answer the reads of a resting database. It keeps its trees of names for this long. */
-const ORDER_KEPT_MS = 60_000;
 const WRITE_TIME_SLOTS = 4096;
 /** The memory for open keys that the base has too, for each unit of that, unless `storage.max_memory` is low. */
 const CACHED_BYTES_PER_REPLAY_FUEL = 4;
@@ -184,6 +183,8 @@ interface Slot {
   /** Undefined until `replay` has ended. */
   open: OpenCollection | undefined;
   replay: Replay | undefined;
+  /** During the replay: the trees of the keys that were open before. */
+  readonly order?: KeyOrder | undefined;
 }
 
 export interface OpenRequest {
@@ -199,6 +200,8 @@ export interface OpenRequest {
 export class OpenCollections {
   /** About the memory of all. `sweep` updates it. */
   heldBytes = 0;
+  /** By atomic database: the scopes that other nodes use and that have no tree here yet, each with the time since its last use. */
+  readonly wantedScopes: Map<number, Map<string, number>> = new Map();
   readonly #options: OpenCollectionsOptions;
   readonly #pages: PageReader;
   /** By the hash of the key. */
@@ -224,11 +227,21 @@ export class OpenCollections {
   /** The atomic databases that ranges have asked for. */
   get orderedDatabases(): { readonly database: number; readonly scopes: NameScopes }[] {
     const ordered = [];
-    for (const { key, open } of this.#slots.values()) {
-      const scopes = scopesOf(open);
-      if (scopes !== undefined) ordered.push({ database: databaseOfBytes(key, 0, key.length), scopes });
+    for (const slot of this.#slots.values()) {
+      const scopes = orderOf(slot)?.scopes;
+      if (scopes !== undefined) ordered.push({ database: databaseOfBytes(slot.key, 0, slot.key.length), scopes });
     }
     return ordered;
+  }
+
+  wantScope(database: number, scope: string, idleMs: number): void {
+    const wanted = this.wantedScopes.get(database) ?? new Map<string, number>();
+    if (wanted.size <= NARROW_SCOPES_MAX) this.wantedScopes.set(database, wanted.set(scope, idleMs));
+  }
+
+  /** Gives up keys that may be open only for the sake of their trees. */
+  closeOrdered(hash: number): void {
+    if (orderOf(this.#slots.get(hash)) !== undefined) this.#slots.delete(hash);
   }
 
   /** Opens a key of the databases 0 to 15 that holds a string, or nothing. Hot path. */
@@ -282,20 +295,21 @@ export class OpenCollections {
     const slot = this.#slots.get(request.hash);
     if (slot?.open !== undefined && isCurrent(slot.open, collection))
       return slot.open.catchUp(fuel) ? slot.open : undefined;
-    const replay = (slot && this.#continuedReplay(slot, collection)) ?? this.#wholeReplay(collection, slot?.open?.keys);
+    const replay = (slot && this.#continuedReplay(slot, collection)) ?? this.#wholeReplay(collection, slot);
     const { spent } = pages.work;
+    const order = orderOf(slot);
     // If the replay throws, it is not continued.
     this.#slots.delete(request.hash);
     const step = runSlice(replay.sliced, pages.work, fuel);
     replay.fuel += pages.work.spent - spent;
     if (step.done) return this.#keep(request, step.value, replay.fuel);
-    this.#slots.set(request.hash, { key: request.key.copy(), open: undefined, replay });
+    this.#slots.set(request.hash, { key: request.key.copy(), open: undefined, replay, order });
     return undefined;
   }
 
-  #wholeReplay(of: JournalledCollection, earlier: WorkingSet | undefined): Replay {
+  #wholeReplay(of: JournalledCollection, earlier: Slot | undefined): Replay {
     if (of.levels.length !== 0) this.#options.onReplay();
-    return { of, sliced: opening(of, this.#pages, earlier), fuel: 0 };
+    return { of, sliced: opening(of, this.#pages, earlier?.open?.keys, orderOf(earlier)), fuel: 0 };
   }
 
   /** Undefined unless the slot has a part of this journal, and nothing else. */
@@ -339,7 +353,7 @@ export class OpenCollections {
   }
 
   /**
-   * Closes what `isProposer` denies, and calls `startRound` for each key whose checkpoint should begin or go on.
+   * Closes what `isProposer` denies, unless ranges use it, and calls `startRound` for each key whose checkpoint should begin or go on.
    * `memoryBytesMax` is 0 for no limit.
    */
   sweep(
@@ -353,13 +367,13 @@ export class OpenCollections {
     let [heldBytes, replayFuel] = [0, 0];
     const databases: AtomicDatabase[] = [];
     const onlyRead = new Set<number>();
-    for (const [hash, { key, open }] of this.#slots) {
-      const isSpoilt = open?.isClosed || open?.keys.isChanged;
-      if (!isSpoilt && !isProposer(key, hash)) onlyRead.add(hash);
-      if (isSpoilt || (onlyRead.has(hash) && !isKeptForRanges(open))) this.#slots.delete(hash);
+    for (const [hash, slot] of this.#slots) {
+      const { key, open } = slot;
+      if (open?.isClosed || open?.keys.isChanged || !isProposer(key, hash)) onlyRead.add(hash);
+      if (onlyRead.has(hash) && (orderOf(slot)?.scopes.uses.length ?? 0) === 0) this.#slots.delete(hash);
       else if (open !== undefined) {
         heldBytes += open.keys.heldBytes;
-        replayFuel += open.journalling?.replayFuel ?? 0;
+        if (!onlyRead.has(hash)) replayFuel += open.journalling?.replayFuel ?? 0;
         if (open.keys instanceof AtomicDatabase) databases.push(open.keys);
       }
     }
@@ -390,12 +404,9 @@ export class OpenCollections {
   }
 }
 
-function scopesOf(open: OpenCollection | undefined): NameScopes | undefined {
-  return open?.keys instanceof AtomicDatabase ? open.keys.keys.order?.scopes : undefined;
-}
-
-function isKeptForRanges(open: OpenCollection | undefined): boolean {
-  return open?.journalling?.hasJournal === false && scopesOf(open)?.isUsedWithin(ORDER_KEPT_MS) === true;
+function orderOf(slot: Slot | undefined): KeyOrder | undefined {
+  const keys = slot?.open?.keys;
+  return keys instanceof AtomicDatabase ? keys.keys.order : slot?.order;
 }
 
 function isCurrent({ keys, isClosed }: OpenCollection, collection: JournalledCollection): boolean {

@@ -10,6 +10,7 @@ import {
 } from './collection.js';
 import { Entry } from './entry.js';
 import { pagesOfJournal } from './journal.js';
+import type { KeyOrder } from './key-order.js';
 import { DatabaseTree } from './old-format/database-tree.js';
 import { TreeKeys } from './old-format/tree-keys.js';
 import { OneKey } from './one-key.js';
@@ -29,11 +30,16 @@ export function emptyDatabase(pages: PageReader, seed: string): AtomicDatabase {
 
 /**
  * Opens a stored collection, and replays its journal. Everything that reads elements goes through this. `earlier` are keys of
- * the same collection that are given up, and may spare some work.
+ * the same collection that are given up, and may spare some work. So may the `order` of such keys.
  */
-export function* opening(collection: Collection, pages: PageReader, earlier?: WorkingSet): Sliced<WorkingSet> {
+export function* opening(
+  collection: Collection,
+  pages: PageReader,
+  earlier?: WorkingSet,
+  order?: KeyOrder,
+): Sliced<WorkingSet> {
   const hasBuckets = collection.top === undefined && collection.facts.seed !== '';
-  const keys = hasBuckets ? yield* openingBuckets(collection, pages, earlier) : openTree(collection, pages);
+  const keys = hasBuckets ? yield* openingBuckets(collection, pages, earlier, order) : openTree(collection, pages);
   const [tree, earlierTree] = [keys, earlier].map((one) => one instanceof AtomicDatabase && one.keys);
   if (tree instanceof TreeKeys && earlierTree instanceof TreeKeys) tree.inheritUses(earlierTree);
   if (collection.top === undefined) yield* keys.replay(collection, pagesOfJournal(collection.levels));
@@ -44,6 +50,7 @@ function* openingBuckets(
   stored: JournalledCollection,
   pages: PageReader,
   earlier: WorkingSet | undefined,
+  order: KeyOrder | undefined,
 ): Sliced<WorkingSet> {
   const database = new AtomicDatabase(
     pages,
@@ -51,7 +58,9 @@ function* openingBuckets(
     (generation) => new BucketKeys(pages, stored.facts.seed, generation),
   );
   const known = earlier instanceof AtomicDatabase && earlier.keys instanceof BucketKeys ? earlier.keys : undefined;
-  yield* (database.keys as BucketKeys).reading(stored, known);
+  const keys = database.keys as BucketKeys;
+  if (order !== undefined && !stored.facts.isConverting) keys.inherit(order);
+  yield* keys.reading(stored, known);
   return database;
 }
 

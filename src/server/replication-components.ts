@@ -438,6 +438,7 @@ export class ReplicationComponents {
     this.purger.stop();
     this.#evictor?.stop();
     this.scanPages.stop();
+    this.#collectionMaintenance.stop();
     this.serial.coordinator.stop();
     for (const stream of this.streams) stream?.close();
   }

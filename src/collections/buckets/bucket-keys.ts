@@ -4,6 +4,7 @@ import { type NamesPage, SAMPLED_KEYS, type Sample } from '../database-keys.js';
 import type { Entry } from '../entry.js';
 import { DatabaseRecord } from '../journal.js';
 import type { JournalRecords, RecordRun } from '../journal-records.js';
+import type { KeyOrder } from '../key-order.js';
 import { TreeBelow } from '../old-format/tree-below.js';
 import type { PageReader } from '../page-reader.js';
 import type { PageWriter } from '../page-writer.js';
@@ -18,9 +19,10 @@ import { BucketCheckpoint, needsCleaning } from './checkpoint.js';
 import { DueKeys } from './due-keys.js';
 import { type HashIndex, PLACE, USED } from './hash-index.js';
 import { listNames, randomName, sampleOldest, tickOf, usedMsOfTick } from './key-listing.js';
-import { appendKeyRecord, bytesOfKey, dueMsOfKeyRecord, peekKeyRecord } from './key-record.js';
+import { appendKeyRecord, bytesOfKey, dueMsOfKeyRecord, isDeletionRecord, peekKeyRecord } from './key-record.js';
 import { ABSENT, KeyTable, NO_SLOT } from './key-table.js';
 import { HASH_END, NameHash } from './name-hash.js';
+import { OrderRepair } from './order-repair.js';
 
 /** The collections that have only been read stay decoded, up to this many. */
 const READ_COLLECTIONS_MAX = 2048;
@@ -60,6 +62,16 @@ export class BucketKeys extends StoredKeys {
     const { directory, pages } = this.table;
     const tree = yield* directory.reading(base, pages, earlier?.table.takeIndexedBuckets());
     this.#setBelow(tree === '' ? undefined : new TreeBelow(pages, new PageBodyParser(pages.body(tree)).node()));
+  }
+
+  /** Takes the trees of earlier keys, if a repair can make them fit. Call it before `reading`. */
+  inherit(order: KeyOrder): void {
+    const earlier = order.keys;
+    if (!(earlier instanceof BucketKeys) || earlier.below !== undefined || earlier.hash.seed !== this.hash.seed) return;
+    const repair = new OrderRepair(order, earlier.table, this);
+    if (!repair.isWorthIt) return;
+    earlier.order = undefined;
+    this.order = Object.assign(order, { keys: this, repair });
   }
 
   #setBelow(below: TreeBelow | undefined): void {
@@ -169,6 +181,7 @@ export class BucketKeys extends StoredKeys {
       ? this.#addRecord(name, entry, undo, journal as JournalRecords)
       : this.table.changes.addEntry(this.#lastHash, name, entry);
     this.#link(place, entry, old === 0 ? 0 : last.dueMs);
+    if (!entry.exists) this.table.changes.deletions.push(this.#lastHash);
     undo.add(BucketKeys.#unstore, this, old, last, entry);
     return isRecord;
   }
@@ -212,6 +225,7 @@ export class BucketKeys extends StoredKeys {
     const { table } = keys;
     const hash = table.changes.hashOf(table.changes.lastPlace);
     const bucket = table.directory.of(hash);
+    if (!entry.exists) table.changes.deletions.pop();
     table.unlink(bucket.index as HashIndex, old, last, keys.#lastTick);
     keys.#due.change(bucket, hash, entry.dueMs, old === 0 ? 0 : last.dueMs);
     keys.#lastName = undefined;
@@ -226,6 +240,7 @@ export class BucketKeys extends StoredKeys {
     const { changes } = this.table;
     const hash = this.hash.of(name);
     entry.generation = changes.generation;
+    if (!entry.exists) changes.deletions.push(hash);
     this.#readCollections.take(name);
     this.#noteReplayed(changes.addEntry(hash, name, entry), hash, entry.dueMs, nowMs);
   }
@@ -238,6 +253,7 @@ export class BucketKeys extends StoredKeys {
     this.#replayedPage = page;
     const place = changes.addRecord(hash, changes.pages.length - 1, records.offset, size);
     const dueMs = dueMsOfKeyRecord(records);
+    if (isDeletionRecord(records)) changes.deletions.push(hash);
     records.skip(size);
     this.#noteReplayed(place, hash, dueMs, nowMs);
     if (this.order === undefined) return;

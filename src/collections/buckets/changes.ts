@@ -28,6 +28,8 @@ export class Changes {
   readonly entries: (Entry | undefined)[] = [];
   /** About the memory of those. */
   openBytes = 0;
+  /** The hashes of the keys that were deleted. Unlike the records, they outlast the journal's pages. */
+  readonly deletions: number[] = [];
   /** About the bytes that a checkpoint will append. */
   recordBytes = 0;
   #words: Int32Array = new Int32Array(16 * WORDS_PER_CHANGE);
@@ -40,7 +42,7 @@ export class Changes {
   }
 
   get heldBytes(): number {
-    return this.#words.byteLength + this.pages.words.byteLength + this.openBytes;
+    return this.#words.byteLength + this.pages.words.byteLength + this.openBytes + 8 * this.deletions.length;
   }
 
   get lastPlace(): number {

@@ -95,6 +95,10 @@ export function peekKeyRecord(records: PageBodyParser): { readonly hash: number;
   return { hash: records.wordAhead(HASH), size };
 }
 
+export function isDeletionRecord(records: PageBodyParser): boolean {
+  return records.wordAhead(VERSION + 4) >>> HIGH_BITS === Kind.deleted;
+}
+
 export function dueMsOfKeyRecord(records: PageBodyParser): number {
   return (records.wordAhead(DUE) >>> 0) + (records.wordAhead(DUE + 4) & HIGH_MASK) * 2 ** 32;
 }

@@ -116,7 +116,7 @@ export function decodeScopeUses(bytes: Uint8Array, view: DataView, start: number
   const uses: ScopeUse[] = [];
   while (body.at < end)
     uses.push({
-      database: readDatabase(body),
+      database: body.u8('database'),
       idleMs: body.u32('idle time'),
       scope: readBound(body, bytes, 'scope', false),
     });

@@ -1,4 +1,5 @@
-import { Opcode } from '@memdb/protocol';
+import { capabilitiesOf, isAtomicDatabase, Opcode } from '@memdb/protocol';
+import type { ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import { WHILE_CONNECTED } from '../../cluster/links/outgoing-requests.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { NARROW_SCOPES_MAX, type NameScopes } from '../../model/ordered-names/name-scopes.js';
@@ -8,7 +9,15 @@ import { encodeScopeUses, type ScopeUse } from './messages.js';
 
 const [TOLD_FOR_MS, RETRY_MS] = [60_000, 250];
 
+/** The trees of the atomic databases that this node has open. */
+interface AtomicScopes {
+  readonly orderedDatabases: readonly { readonly database: number; readonly scopes: NameScopes }[];
+  wantScope(database: number, scope: string, idleMs: number): void;
+}
+
 export interface ScopeNewsOptions {
+  readonly sets: ReplicaSets;
+  readonly commands: { readonly collections: AtomicScopes };
   readonly store: Store;
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -40,7 +49,11 @@ export class ScopeNews {
   }
 
   onNews(uses: readonly ScopeUse[]): void {
-    for (const { database, scope, idleMs } of uses) this.#options.store.orderedNames.use(database, scope, idleMs);
+    const { store, commands } = this.#options;
+    for (const { database, scope, idleMs } of uses) {
+      if (isAtomicDatabase(database)) commands.collections.wantScope(database, scope, idleMs);
+      else store.orderedNames.use(database, scope, idleMs);
+    }
   }
 
   onUp({ number }: PeerLink): void {
@@ -53,14 +66,17 @@ export class ScopeNews {
   }
 
   sweep(nowMs: number): void {
-    const { store, links } = this.#options;
+    const { store, sets, links, commands } = this.#options;
     if (nowMs - this.#forgotAtMs >= TOLD_FOR_MS) {
       this.#forgotAtMs = nowMs;
       this.forget();
     }
-    if (this.#untold.size === 0 || nowMs - this.#retriedAtMs < RETRY_MS) return;
+    if (nowMs - this.#retriedAtMs < RETRY_MS) return;
     this.#retriedAtMs = nowMs;
-    const uses = store.orderedNames.all.flatMap(({ database, scopes }) =>
+    const atomic = capabilitiesOf(sets.format).standbyOrders ? commands.collections.orderedDatabases : [];
+    for (const { database, scopes } of atomic) this.#tellOfRecentUses(database, scopes);
+    if (this.#untold.size === 0) return;
+    const uses = [...store.orderedNames.all, ...atomic].flatMap(({ database, scopes }) =>
       scopes.uses.map(([scope, idleMs]) => ({ database, scope, idleMs })),
     );
     for (const member of this.#untold) {
@@ -68,6 +84,17 @@ export class ScopeNews {
       const link = links[member];
       if (link !== undefined && uses.length !== 0) this.#tell(link, uses);
     }
+  }
+
+  /** The ranges of an atomic database are commands, so they show only in the uses of its scopes. */
+  #tellOfRecentUses(database: number, scopes: NameScopes): void {
+    const told = this.#told.get(scopes) ?? new Set();
+    const uses = scopes.uses.flatMap(([scope, idleMs]) =>
+      idleMs < TOLD_FOR_MS && !told.has(scope) ? { database, scope, idleMs } : [],
+    );
+    if (uses.length === 0) return;
+    this.#told.set(scopes, new Set([...told, ...uses.map(({ scope }) => scope)]));
+    for (const link of this.#options.links) if (link !== undefined) this.#tell(link, uses);
   }
 
   /** A peer refuses until it is admitted, and in another epoch. */

@@ -107,11 +107,6 @@ export class NameScopes {
     return tree;
   }
 
-  /** Whether any tree has served within this time. */
-  isUsedWithin(ms: number): boolean {
-    return this.trees.some((tree) => this.idleMsOf(tree) < ms);
-  }
-
   /** Whether a scope that was used within this time has found no room. */
   lacksTreeUsedWithin(ms: number): boolean {
     if (this.#treeOf(this.root) !== undefined) return false;
@@ -149,6 +144,11 @@ export class NameScopes {
     this.#drop(tree);
     this.#usedAtMs.delete(tree.scope);
     this.#refusals.delete(tree.scope);
+  }
+
+  /** Replaces a tree by an empty one, which is yet to be filled. */
+  renew(tree: ScopeTree): void {
+    this.trees = this.trees.map((other) => (other === tree ? new ScopeTree(tree.scope) : other));
   }
 
   #drop(tree: ScopeTree): void {

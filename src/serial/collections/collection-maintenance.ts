@@ -13,8 +13,11 @@ import type { SerialMaintenance } from '../serial-maintenance.js';
 import type { ProposalCommandRunner } from './commands.js';
 import type { MissingPageFetcher } from './page-pulls.js';
 import { StalePages, type StalePagesOptions } from './stale-pages.js';
+import { StandbyOrders, type StandbyOrdersOptions } from './standby-orders.js';
 
-export interface CollectionMaintenanceOptions extends Pick<StalePagesOptions, 'links'> {
+export interface CollectionMaintenanceOptions
+  extends Pick<StalePagesOptions, 'links'>,
+    Pick<StandbyOrdersOptions, 'timers'> {
   readonly self: number;
   readonly generation: number;
   readonly pulls: MissingPageFetcher;
@@ -45,6 +48,7 @@ export class CollectionMaintenance {
   readonly #template: SerialOperation = new SerialOperation();
   readonly #rootKeys: readonly RootKey[];
   readonly #stalePages: StalePages;
+  readonly #standbyOrders: StandbyOrders;
   #held: readonly RootKey[] = [];
   #censusMs = 0;
   readonly #startedMs: number;
@@ -55,6 +59,7 @@ export class CollectionMaintenance {
     this.#rootKeys = allRootKeys(options.hashSeed);
     const isProposing = (hash: number): boolean => options.coordinator.inFlight.all().some((one) => one.hash === hash);
     this.#stalePages = new StalePages({ ...options, isProposing });
+    this.#standbyOrders = new StandbyOrders({ ...options, isDriving: (key, hash) => this.#isDriving(key, hash) });
     const { collections } = options.commands;
     options.telemetry.gauge(
       'journal_replay_steps',
@@ -80,6 +85,7 @@ export class CollectionMaintenance {
     this.#stalePages.tick(nowMs);
     store.openKeyBytes = commands.collections.heldBytes;
     commands.indexRoom.tick(nowMs);
+    this.#standbyOrders.tick();
     this.#removeExpiredFields();
     if (store.census.atomicDatabases === 0) return;
     if (nowMs - this.#censusMs >= CENSUS_MS) {
@@ -87,6 +93,10 @@ export class CollectionMaintenance {
       this.#censusMs = nowMs;
     }
     for (const { key, hash } of this.#held) if (this.#isDue(key, hash)) this.#startRound(key, hash);
+  }
+
+  stop(): void {
+    this.#standbyOrders.stop();
   }
 
   #removeExpiredFields(): void {

@@ -68,10 +68,9 @@ class AtomicPage {
     let part = nextPartOf(request, this.#position, readable);
     for (; part !== undefined && !this.#isFull; part = nextPartOf(request, this.#position, readable)) {
       const tree = this.#database.namesInOrder(part.stem);
-      if (tree === undefined)
-        throw new RedisError(`OOM ${this.#database.keys.order?.scopes.noRoomMessage(part.stem, '')}`);
-      isBuilding = !tree.isComplete;
-      if (isBuilding) break;
+      if (tree === undefined) throw new RedisError(`OOM ${this.#database.order.scopes.noRoomMessage(part.stem, '')}`);
+      isBuilding = tree === 'building';
+      if (tree === 'building') break;
       this.#addRows(tree, part);
     }
     finishRangePage(OUT, this.#rows, part && this.#position, isBuilding);
@@ -98,10 +97,11 @@ class AtomicPage {
     for (; taken < names.length && !this.#isFull; taken++)
       this.#addRow(names[taken], taken === names.length - 1 ? folderLength : 0);
     if (isWhole && taken === names.length && !this.#hasRefusedRow) this.#position = isReverse ? from : to;
-    if (
-      this.#database.keys.order?.hasOverlongName(isReverse ? this.#position : from, isReverse ? to : this.#position) ===
-      true
-    )
+    const overlong = this.#database.order.overlongNames(
+      isReverse ? this.#position : from,
+      isReverse ? to : this.#position,
+    );
+    if (overlong.some((name) => this.#database.isStillStored(name)))
       throw new RedisError(
         `ERR this range has a key of more than ${STORED_KEY_BYTES_MAX} bytes, which no page can show; delete it`,
       );
@@ -109,7 +109,7 @@ class AtomicPage {
 
   #addRow(name: string, folderLength: number): void {
     const { isReverse, wantsValues } = this.#request;
-    const type = this.#keys.typeOf(name);
+    const type = this.#database.isStillStored(name) ? this.#keys.typeOf(name) : undefined;
     const isFolder = type !== undefined && folderLength !== 0;
     const shown = isFolder ? name.slice(0, folderLength) : name;
     this.#keys.spend(NAME_COST + name.length);

@@ -1,5 +1,7 @@
+import { type Client, MemDbError } from '@memdb/client';
 import type { WorkloadContext } from '../../run/workload.js';
 import { Incidents } from '../collections/incidents.js';
+import { libraryClient } from '../connections.js';
 import type { RedisConnection } from '../redis-connection.js';
 
 const DATABASE = 26;
@@ -12,6 +14,7 @@ return count`;
 /** It has a thread list the keys. */
 const LONG_SCAN = `for n = 1, 3e5 do end return redis.call('SCAN', ARGV[1], 'COUNT', ARGV[2])`;
 const SCAN_PAGES_MAX = 2000;
+const RANGE_PAGES_MAX = 40;
 
 interface Register {
   readonly key: string;
@@ -22,7 +25,7 @@ interface Register {
 
 /**
  * Readers of an atomic database whose keys come and go. No read shows less than a reply before it has, and a scan meets each key
- * that was there when it began, whatever becomes of the buckets and the proposer meanwhile.
+ * that was there when it began, whatever becomes of the buckets and the proposer meanwhile. So does a range.
  */
 export class ReadKeys extends Incidents {
   readonly #registers: Register[] = Array.from({ length: REGISTERS }, (_, at) => ({
@@ -32,7 +35,11 @@ export class ReadKeys extends Incidents {
   }));
   /** The keys that were stored, and are never deleted. */
   readonly #lasting: string[] = [];
+  /** The passing keys that were stored, and that no deletion is known to have removed. */
+  readonly #passing: Set<string> = new Set();
+  readonly #db: Client;
   #names = 0;
+  #ranges = 0;
   #reads = 0;
   #scans = 0;
   #isScanning = false;
@@ -40,14 +47,17 @@ export class ReadKeys extends Incidents {
   constructor(context: WorkloadContext) {
     super(context, 'reads', 0.3);
     this.useDatabase(DATABASE);
+    const ports = context.world.createPorts('reads.client', true);
+    this.#db = libraryClient(context.cluster, ports, { timeoutMs: 1000, connectTimeoutMs: 600_000 });
   }
 
   get activity(): Record<string, number> {
-    return { atomic_reads_judged: this.#reads, atomic_scans_judged: this.#scans };
+    return { atomic_reads_judged: this.#reads, atomic_scans_judged: this.#scans, atomic_ranges_judged: this.#ranges };
   }
 
   protected async stage(): Promise<void> {
     if (!this.#isScanning && this.random.chance(0.1)) return this.#scan();
+    if (this.random.chance(0.1)) return this.#range(1000);
     const connection = await this.connect(this.random, DATABASE);
     const isWriter = this.random.chance(0.4);
     for (let left = 8; left > 0 && connection.isReady; left--) {
@@ -88,8 +98,29 @@ export class ReadKeys extends Incidents {
     const [lasting, value] = [`lasting${number}`, `v~${this.random.pick([10, 100, 700])}`];
     const passing = (age: number): string[] => [0, 1, 2].map((at) => `passing${number - age}.${at}`);
     const answer = await this.ask(connection, ['MSET', lasting, value, ...passing(0).flatMap((key) => [key, value])]);
-    if (typeof answer === 'object' && answer.value === 'OK') this.#lasting.push(lasting);
-    await this.ask(connection, ['DEL', ...passing(10)]);
+    if (typeof answer === 'object' && answer.value === 'OK') {
+      this.#lasting.push(lasting);
+      for (const name of passing(0)) this.#passing.add(name);
+    }
+    if (typeof (await this.ask(connection, ['DEL', ...passing(10)])) === 'object')
+      for (const name of passing(10)) this.#passing.delete(name);
+  }
+
+  /** No key is stored twice. So one that was there before a range, and is after it, must be in it. */
+  async #range(timeoutMs: number): Promise<void> {
+    const missing = new Set([...this.#lasting, ...this.#passing]);
+    const range = this.#db.database(DATABASE).range({ values: false, timeoutMs });
+    try {
+      for (let pages = 0; pages < RANGE_PAGES_MAX && range.cursor !== undefined; pages++)
+        for (const { key } of (await range.nextPage())?.rows ?? []) missing.delete(key);
+    } catch (error) {
+      if (!(error instanceof MemDbError)) throw error;
+    }
+    if (range.cursor !== undefined) return;
+    const answer = missing.size === 0 ? { value: 0 } : await this.askAny(['EXISTS', ...missing], DATABASE);
+    if (typeof answer !== 'object') return;
+    this.#ranges++;
+    if (answer.value !== 0) this.context.broken.add(`a range has missed ${answer.value} of ${[...missing]}`, 'range');
   }
 
   async #scan(): Promise<void> {
@@ -122,6 +153,7 @@ export class ReadKeys extends Incidents {
   async judge(): Promise<void> {
     // Across zones, a scan in small pages takes seconds. The deadline of the judgement still bounds it.
     while (this.#isScanning) await this.pause(100);
+    await this.#range(20_000);
     const connection = await this.connect(this.random, DATABASE);
     for (const register of this.#registers) await this.#read(connection, register);
     const size = await this.ask(connection, ['DBSIZE']);
