@@ -27,6 +27,8 @@ export interface RealClusterOptions {
   /** More lines for `[storage]`. Segments are small, so that they roll over often under load. */
   readonly storage?: string;
   readonly sentinel?: boolean;
+  /** Adds the key from which the secrets of applications are derived. */
+  readonly hasApplications?: boolean;
   /** Opens the ports for clients of Redis Cluster, with these further lines for `[redis]`. */
   readonly redisCluster?: string;
 }
@@ -79,6 +81,7 @@ export class RealServer {
 export class RealCluster {
   readonly nodes: readonly RealServer[];
   readonly addresses: readonly string[];
+  readonly keysFile: string;
   readonly #t: Teardown;
   readonly #secret: Readonly<Record<'client' | 'admin', string>>;
 
@@ -87,7 +90,9 @@ export class RealCluster {
     nodes: readonly RealServer[],
     addresses: readonly string[],
     secret: Readonly<Record<'client' | 'admin', string>>,
+    keysFile: string,
   ) {
+    this.keysFile = keysFile;
     this.#t = t;
     this.nodes = nodes;
     this.addresses = addresses;
@@ -106,11 +111,12 @@ export class RealCluster {
     const places = Array.from({ length: options.nodes }, (_, index) => options.place?.(index) ?? {});
     const addresses = places.map((place, index) => `${place.host ?? '127.0.0.1'}:${ports[index]}`);
     const keysFile = join(directory, 'keys.toml');
-    const secret = { client: newSecret(), node: newSecret(), admin: newSecret() };
+    const secret = { client: newSecret(), node: newSecret(), admin: newSecret(), apps: newSecret() };
     const initialMembers = options.initialMembers ?? options.nodes;
-    const table = (role: 'client' | 'node' | 'admin'): string =>
+    const table = (role: keyof typeof secret): string =>
       `[[key]]\nid = "${role}s"\nrole = "${role}"\nsecret = "${secret[role]}"\n`;
-    writeFileSync(keysFile, table('client') + table('node') + table('admin'), { mode: 0o600 });
+    const apps = options.hasApplications === true ? table('apps') : '';
+    writeFileSync(keysFile, table('client') + table('node') + table('admin') + apps, { mode: 0o600 });
     const nodes = places.map((place, index) => {
       const home = join(directory, `node${index + 1}`);
       mkdirSync(home);
@@ -131,7 +137,7 @@ export class RealCluster {
       return new RealServer(t, configFile, place);
     });
     await Promise.all(nodes.slice(0, initialMembers).map((node) => node.start()));
-    return new RealCluster(t, nodes, addresses, secret);
+    return new RealCluster(t, nodes, addresses, secret, keysFile);
   }
 
   get programs(): Program[] {

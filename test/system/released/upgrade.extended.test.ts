@@ -4,6 +4,7 @@ import { type Client, MemDbError } from '@memdb/client';
 import { formatOf } from '@memdb/protocol';
 import test from 'ava';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
+import { FILLINGS, Filling, usedShare } from '../../harness/support/fill-application.js';
 import { repository, runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
 import { deadlineMs, within } from '../fault/events.js';
 import { Ledger } from '../fault/ledger.js';
@@ -48,20 +49,34 @@ test("the previous release's cluster is upgraded under the load of its client, a
   const old = await import(join(checkout, 'clients/typescript/dist/index.js'));
   // The load tells a failed call from a fault of the test by this class.
   Object.setPrototypeOf(old.MemDbError.prototype, MemDbError.prototype);
-  const cluster = await RealCluster.start(t, { nodes: 3, place: () => ({ checkout }) });
+  const cluster = await RealCluster.start(t, { nodes: 3, hasApplications: true, place: () => ({ checkout }) });
   const client: Client = await old.connect(cluster.url('client'), { timeoutMs: 20_000 });
   t.teardown(() => client.close());
   const directory = temporaryDirectory(t);
-  const memdb = async (on: RealCluster, words: string[], options = {}): Promise<void> => {
-    const ended = await runMemDb(t, words, { directory, environment: { MEMDB_URL: on.url('admin') }, ...options });
+  const memdb = async (on: RealCluster, words: string[], options = {}): Promise<string> => {
+    const environment = { MEMDB_URL: on.url('admin'), MEMDB_AUTH_KEYS_FILE: on.keysFile };
+    const ended = await runMemDb(t, words, { directory, environment, ...options });
     t.is(ended.code, 0, ended.stderr);
+    return `${ended.stdout}`;
   };
   await writeEveryKind(client);
   await memdb(cluster, ['backup', '--to', 'backup'], { checkout });
 
+  // A release may count data otherwise. An application below the warning must still take writes.
+  const admin = await cluster.connect({ role: 'admin', timeoutMs: 20_000 });
+  const fillings: Filling[] = [];
+  for (const name of FILLINGS) {
+    const words = ['app', 'create', name, '--memory', '1MiB', '--databases', '1', '--json'];
+    const { clientUrl } = JSON.parse(await memdb(cluster, words, { checkout }));
+    const db: Client = await old.connect(clientUrl, { timeoutMs: 20_000 });
+    t.teardown(() => db.close());
+    const filling = new Filling(name, db, admin);
+    await filling.fillTo(0.75);
+    fillings.push(filling);
+  }
+
   const ledger = new Ledger();
   const load = new Load(t, client, ledger);
-  const admin = await cluster.connect({ role: 'admin', timeoutMs: 20_000 });
   const tickets = new Tickets(client);
   t.teardown(() => tickets.stop());
   const serves = async (): Promise<void> => {
@@ -74,6 +89,7 @@ test("the previous release's cluster is upgraded under the load of its client, a
     );
     t.is(tickets.problem, undefined);
     t.deepEqual(await readEveryKind(client), EVERY_KIND);
+    for (const filling of fillings) await filling.add(1);
   };
   const format = async (): Promise<number> => formatOf(await admin.admin.topology());
   const releases = () => Promise.all([1, 2, 3].map(async (node) => (await admin.admin.status(node)).release));
@@ -93,6 +109,7 @@ test("the previous release's cluster is upgraded under the load of its client, a
   t.deepEqual(await releases(), Array(3).fill(versionOf(repository)));
   await memdb(cluster, ['rebalance', '--yes']);
   await serves();
+  for (const name of FILLINGS) t.true((await usedShare(admin, name)) < 1, name);
   await stopAndVerify(t, { client, ledger, load });
   await tickets.stop();
   t.is(tickets.problem, undefined);
