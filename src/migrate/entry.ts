@@ -44,10 +44,31 @@ export function bytesOfEntry(entry: KeyEntry): number {
 }
 
 /** The sum of a counter's adds that have one expiry, or none. */
-export interface CounterEntry {
+export interface CounterSum {
+  readonly value: bigint;
+  /** What serial adds have contributed to it. CSV and the exports of releases before 0.8.0 do not tell. */
+  readonly serial?: bigint | undefined;
+}
+
+/** By the expiry in Unix milliseconds, which is 0 for never. */
+export type CounterSums = ReadonlyMap<number, CounterSum>;
+
+export interface WholeCounter {
+  readonly name: Uint8Array;
+  readonly sums: CounterSums;
+}
+
+export function valueOfSums(sums: CounterSums): bigint {
+  return [...sums.values()].reduce((total, { value }) => total + value, 0n);
+}
+
+export function counterOfEntry({ name, value, serial, expiresAtMs = 0 }: CounterEntry): WholeCounter {
+  return { name, sums: new Map([[expiresAtMs, { value, serial }]]) };
+}
+
+export interface CounterEntry extends CounterSum {
   readonly kind: 'counter';
   readonly name: Uint8Array;
-  readonly value: bigint;
   /** Set for a line of a file that is marked so. */
   readonly isOfMainStore?: true;
   readonly expiresAtMs?: number;
@@ -91,7 +112,8 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
       ? 'a library is a line of its own, with only its code'
       : { kind: 'library', code: byteText(code) };
   }
-  const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !PART_FIELD_NAMES.includes(name));
+  const further = isCounter(fields) ? [...PART_FIELD_NAMES, 'serial'] : PART_FIELD_NAMES;
+  const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !further.includes(name));
   if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
   const named = ['key', 'keybase64', 'counter', 'counterbase64'].filter((name) => fields.has(name));
   if (named.length !== 1) return `it needs one of key, keyBase64 and counter: ${FIELDS_ADVICE}`;
@@ -124,18 +146,28 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
       return 'a counter takes expiresAt and no ttl, with which a repeated import would count twice';
     const expiresAtMs = expiryOf(fields, nowMs);
     if (typeof expiresAtMs === 'string') return expiresAtMs;
-    // Spreadsheets write 42.0 or 42.00, but 42.000 may mean thousands.
-    const [, digits] = /^([+-]?\d{1,64})(?:\.00?)?$/.exec(fields.get('value')?.trim() ?? '') ?? [];
-    const value = digits === undefined ? undefined : BigInt(digits);
-    const fits = value !== undefined && BigInt.asIntN(64, value) === value;
-    return fits
-      ? { kind: 'counter', name, value, ...mark, ...(expiresAtMs && { expiresAtMs }) }
-      : 'the value of a counter is a whole number of 64 bits, such as 42';
+    const [value, serial] = ['value', 'serial'].map((one) => int64Of(fields.get(one)));
+    if (value === undefined) return 'the value of a counter is a whole number of 64 bits, such as 42';
+    if (serial === undefined && fields.has('serial'))
+      return 'serial is the part of the value that serial adds have made: a whole number of 64 bits, such as 42';
+    const sum = { value, ...(serial !== undefined && { serial }) };
+    return { kind: 'counter', name, ...sum, ...mark, ...(expiresAtMs && { expiresAtMs }) };
   }
   const value = bytesOfField(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
   const expiry = expiryFromFields(fields, nowMs);
   return typeof expiry === 'string' ? expiry : { kind: 'key', ...address, value, ...expiry };
+}
+
+export function isCounter(fields: ReadonlyMap<string, string>): boolean {
+  return fields.has('counter') || fields.has('counterbase64');
+}
+
+function int64Of(text = ''): bigint | undefined {
+  // Spreadsheets write 42.0 or 42.00, but 42.000 may mean thousands.
+  const [, digits] = /^([+-]?\d{1,64})(?:\.00?)?$/.exec(text.trim()) ?? [];
+  const value = digits === undefined ? undefined : BigInt(digits);
+  return value !== undefined && BigInt.asIntN(64, value) === value ? value : undefined;
 }
 
 function expiryFromFields(

@@ -1,9 +1,10 @@
 import type { Client } from '@memdb/client';
+import { RestorePart } from '../../src/backup/contents/restore-part.js';
 import type { RestoreResult } from '../../src/backup/restore/restore-backup.js';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
-import { type BackupStage, stopAt } from './backup-stage.js';
+import { type BackupStage, type StageRestore, stopAt } from './backup-stage.js';
 
 const operatorOf = ({ cluster, ports }: BackupStage): Applications =>
   new Applications(operatorOptions(cluster, ports, 10_000));
@@ -109,6 +110,49 @@ staged('an application with fewer databases is restored if the others were empty
   await stage.beginRestore({ app: 'shop', client });
   t.deepEqual([await shop.atomic().get('job'), await blog.atomic().get('job')], ['open', 'other']);
 });
+
+staged(
+  'a backup from before a database was given back restores the rest, and spares its new owner',
+  {},
+  async (t, stage) => {
+    const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+    const shop = applicationClient(
+      stage.cluster,
+      stage.ports,
+      await operator.create('shop', { memory: '1MiB', databases: 2 }),
+    );
+    await Promise.all([shop.set('order:7', 'paid'), shop.counter('ids').add(7n), shop.atomic(1).set('old', '1')]);
+    await shop.atomic().set('job', 'open');
+    await stage.beginBackup();
+    await shop.atomic(1).delete('old');
+    await operator.set('shop', { databases: 1 });
+    await operator.create('blog', { memory: '1MiB', databases: 15 });
+    const { all } = (await operator.registry.read()).newest;
+    t.deepEqual(all.map(({ first }) => first).sort(), [32, 33]);
+    const onReserved = (databases: readonly number[]): void => t.fail(`${databases} has turned LOADING`);
+    const restore = (options: StageRestore): Promise<RestoreResult> =>
+      stage.beginRestore({ client, existing: 'merge', onReserved, ...options });
+
+    for (const hasOldManifest of [false, true])
+      await t.throwsAsync(restore({ hasOldManifest }), { message: /has other databases than in the backup/ });
+    await t.throwsAsync(restore({ part: new RestorePart({ database: 33 }), existing: 'refuse' }), {
+      message: /blog has other/,
+    });
+    for (const partOfApp of [{}, { prefix: 'o' }, { store: 'redis' }] as const)
+      await t.throwsAsync(restore({ app: 'shop', partOfApp }), { message: /in its database 1.*--store main/ });
+    await Promise.all([shop.delete('order:7'), shop.atomic().delete('job')]);
+    t.like(await restore({ app: 'shop', partOfApp: { prefix: 'order:' } }), { written: 1, counters: 0 });
+    await Promise.all([shop.delete('order:7'), shop.counter('ids').delete()]);
+    t.like(await restore({ app: 'shop', partOfApp: { store: 'main' }, existing: 'refuse' }), {
+      written: 1,
+      counters: 1,
+    });
+    t.deepEqual(
+      [await shop.get('order:7'), await shop.counter('ids').get(), await shop.atomic().get('job')],
+      ['paid', 7n, undefined],
+    );
+  },
+);
 
 for (const change of ['removed', 'created anew', 'shrunk'] as const)
   staged(`nothing is restored into an application that is ${change} during the download`, {}, async (t, stage) => {

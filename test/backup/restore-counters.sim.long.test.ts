@@ -98,13 +98,14 @@ test('a plain add whose answer is lost counts once, or is named while a node tha
   }
 });
 
-test('a restore that fills an application says so', async (t) => {
+test('a restore that would overfill an application is refused, and says so if it is told to go on', async (t) => {
   const stage = new BackupStage(1, { awaits: true });
   await stage.settle(operatorOf(stage).create('shop', { memory: '1MiB', databases: 1 }));
   await stage.fill(0, 'shop:', 10, 'x'.repeat(10_000));
   await stage.backup();
   await stage.fill(0, 'shop:', 10);
   await stage.settle(operatorOf(stage).set('shop', { memory: '64KiB' }));
-  await stage.restore({ existing: 'overwrite' });
+  await t.throwsAsync(stage.restore({ existing: 'overwrite' }), { code: 'does-not-fit' });
+  await stage.restore({ existing: 'overwrite', skipsSizeCheck: true });
   t.regex(stage.warnings.join(), /application shop now holds .* memdb app set shop --memory/);
 });

@@ -24,6 +24,7 @@ export interface Site {
   readonly directory: string;
   readonly node: Program;
   readonly httpPort: number;
+  readonly adminUrl: string;
   /** Each command with each option that it has had beside `--app`, such as `get --timeout`. */
   readonly usedOptions: ReadonlySet<string>;
   /** Returns the path. */
@@ -88,5 +89,5 @@ export async function startSite(t: Pick<ExecutionContext, 'teardown'>, authority
     const bytes = Buffer.concat(output);
     return { code, bytes, text: `${bytes}`, errors };
   };
-  return { directory, node, httpPort: port + 1, usedOptions, write, memdb };
+  return { directory, node, httpPort: port + 1, adminUrl, usedOptions, write, memdb };
 }

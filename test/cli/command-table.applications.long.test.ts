@@ -368,6 +368,8 @@ seeded('a flush through Sentinel and TLS is named in log, metrics and backups, a
   for (const { at } of STORES) await run(`delete --prefix t: ${at} --yes`);
   t.regex(await text(`restore ${from} --at 1 --app shop --prefix t:`), /^12 keys restored/);
   t.is(await db.get('only-main'), undefined);
+  t.regex(await text(`restore ${from} --at 1 --app shop --store main --merge`), /^1 keys and 0 counters restored/);
+  t.is(await db.get('only-main'), '1');
 });
 
 seeded('reports name the databases of applications, and can show one application alone', async (t) => {

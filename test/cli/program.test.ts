@@ -10,6 +10,7 @@ import { parseKeys } from '../../src/config/key-ring.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { CliError } from '../../src/terminal/cli-error.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
+import { withoutOrigin } from '../harness/support/export-text.js';
 import { SETTLED } from '../harness/support/settled.js';
 import { testUuid } from '../harness/support/test-keys.js';
 
@@ -579,17 +580,20 @@ test('export prints all readable entries, and names the counters that it cannot 
     keysBytes: () => keysOf(['k']),
     getVersion: async () => ({ bytes: Buffer.from('v') }),
     countersBytes: () => keysOf(['over', 'under']),
-    counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }] }),
+    counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }], replicaState: async () => {} }),
+    admin: { status: async () => ({}), topology: async () => ({ highestNumber: 1 }) },
+    contains: async () => false,
+    session: { token: 1 },
   };
-  const lines = '{"key":"k","value":"v"}\n{"counter":"under","value":"7"}\n';
+  const lines = '{"key":"k","value":"v"}\n{"counter":"under","value":"7","serial":null}\n';
   const partial = await run(['export'], { client });
-  t.deepEqual([partial.code, partial.text], [1, lines]);
+  t.deepEqual([partial.code, withoutOrigin(partial.text)], [1, lines]);
   t.is(partial.errors, 'memdb: counter "over": subtract until it is back\n');
   t.like(JSON.parse((await run(['export', '--json'], { client })).text), { count: 2, complete: false });
 
   const older = { ...client, countersBytes: () => keysOf([], new MemDbError('not-supported', 'Upgrade node 1.')) };
   const keysAlone = await run(['export'], { client: older });
-  t.deepEqual([keysAlone.code, keysAlone.text], [1, '{"key":"k","value":"v"}\n']);
+  t.deepEqual([keysAlone.code, withoutOrigin(keysAlone.text)], [1, '{"key":"k","value":"v"}\n']);
   t.regex(keysAlone.errors, /only keys were exported .*--counter.*: Upgrade node 1/);
   t.deepEqual((await run(['export', '--counter', 'hits'], { client: older })).code, 0);
 });
@@ -675,7 +679,9 @@ test('memdb leave for the first process of a server waits until all processes of
     epoch(3, [departing(second), other]),
   ];
   const admin = { topology: async () => shown.shift() ?? epoch(4, [other]), status: async () => ({}) };
-  const { text } = await run(['leave', '1', '--yes', '--json'], { client: { topology: shown[0], admin } });
+  const { text } = await run(['leave', '1', '--yes', '--json', '--skip-size-check'], {
+    client: { topology: shown[0], admin },
+  });
   t.deepEqual(JSON.parse(text), { change: 'leave', epoch: 4, done: true });
 });
 
@@ -887,9 +893,9 @@ test('a long import reports progress on standard error, except with --json', asy
   const options = { client: { ...ROOMY, setMany }, input, nowMs: () => nowMs };
   const { text, errors } = await run(['import', '-'], options);
   t.is(text, '4000 keys stored\n');
-  t.regex(errors, /^(memdb: \d+ so far\n){2,4}$/);
+  t.regex(errors, /^(memdb: \d+ so far\n){2,4}.*fencing tokens.*\n$/);
   t.regex(errors, /memdb: [1-9]/);
-  t.is((await run(['import', '-', '--json'], options)).errors, '');
+  t.notRegex((await run(['import', '-', '--json'], options)).errors, /so far/);
 });
 
 test("import sends expiresAt as an absolute time, and ttl as a TTL for the nodes' clocks", async (t) => {

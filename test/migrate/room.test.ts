@@ -1,5 +1,4 @@
 import test from 'ava';
-import { Demand } from '../../src/migrate/target/demand.js';
 import { Room } from '../../src/migrate/target/room.js';
 
 test('data must fit the memory of a machine, also without a configured limit', async (t) => {
@@ -9,7 +8,7 @@ test('data must fit the memory of a machine, also without a configured limit', a
     topology: async () => ({ nodes, partitions: 1, replicas: 1, owners: [1], hashSeed: 0, settings: [] }),
   };
   const room = await Room.read({ client: { admin } } as never);
-  const demand = new Demand(room.topology);
+  const demand = room.newDemand();
   t.true(room.fits(demand));
   demand.add({ kind: 'key', key: Buffer.from('k'), value: Buffer.alloc(2000), expiresAtMs: undefined });
   t.false(room.fits(demand));

@@ -1,7 +1,7 @@
 import { SerialContent, viewOf } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { Entry } from '../../collections/entry.js';
-import type { KeyEntry } from '../../migrate/entry.js';
+import type { KeyEntry, WholeCounter } from '../../migrate/entry.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { databaseOfBytes } from '../../model/database-prefix.js';
 import { timesOfRoot } from '../../model/field-times.js';
@@ -12,7 +12,7 @@ import { type KeysByDatabase, totalKeys } from '../backup-manifest.js';
 import { type LocalBackup, segmentsOf } from '../local-backup.js';
 import { changedFileError } from '../verify-backup.js';
 import { BackupLogs, type ReadProgress } from './backup-logs.js';
-import { CounterTotals, type SavedCounter } from './counter-totals.js';
+import { CounterTotals } from './counter-totals.js';
 import { DatabaseSnapshot } from './database-snapshot.js';
 import { HashGroups } from './hash-groups.js';
 import { NewestIndex } from './newest-index.js';
@@ -93,7 +93,7 @@ export class BackupContents {
     this.counts = { keys: totalKeys(databases), databases, deleted, expired, torn: this.torn.length, counters };
   }
 
-  counters(): Generator<SavedCounter, void> {
+  counters(): Generator<WholeCounter, void> {
     return this.#totals.values(this.logs, this.#nowMs());
   }
 
@@ -118,10 +118,13 @@ export class BackupContents {
       databases[database] = (databases[database] ?? 0) + 1;
       if (onEntry !== undefined) for (const entry of this.#entriesOf(record, file)) onEntry(this.#part.place(entry));
     }
-    for (const snapshot of this.atomicDatabases.sort((one, other) => one.number - other.number)) {
+    for (const snapshot of this.atomicDatabases.splice(0).sort((one, other) => one.number - other.number)) {
       const count = snapshot.count(this.#nowMs());
       if (count.keys > 0) databases[snapshot.number] = count.keys;
       expired += count.expired;
+      // A database without chosen keys matters only to a restore that may empty it.
+      if (count.keys > 0 || (this.#part.prefix === '' && !this.#part.isGivenBack(snapshot.target)))
+        this.atomicDatabases.push(snapshot);
     }
     return { databases, expired };
   }

@@ -10,6 +10,8 @@ import {
   viewOf,
   type WireStamp,
 } from '@memdb/protocol';
+import type { CounterSums, WholeCounter } from '../../migrate/entry.js';
+import { isZero } from '../../migrate/target/set-counter.js';
 import { partsOfRegisterAt } from '../../model/counter-register.js';
 import { ENTRY_ID_BYTES, isEntryKind, nameHash } from '../../model/record.js';
 import { type DescribedRecord, describeRecord } from '../../storage/recovery/log-inspect.js';
@@ -17,17 +19,6 @@ import type { BackupLogs } from './backup-logs.js';
 import type { HashGroups } from './hash-groups.js';
 import type { RestorePart } from './restore-part.js';
 import type { SegmentRecords } from './segment-records.js';
-
-export interface CounterValue {
-  readonly name: Uint8Array;
-  /** None of them is 0. */
-  readonly parts: CounterParts;
-}
-
-export interface SavedCounter extends CounterValue {
-  /** What serial adds have contributed to each part. */
-  readonly serialParts: CounterParts;
-}
 
 /** A state of an entry, of a removal, or of a register. */
 interface Summand extends WireStamp {
@@ -64,20 +55,19 @@ export class CounterTotals {
   }
 
   /** Yields every counter that counts something at `wallMs`. */
-  *values(logs: BackupLogs, wallMs: number): Generator<SavedCounter, void> {
+  *values(logs: BackupLogs, wallMs: number): Generator<WholeCounter, void> {
     for (const chunks of this.#records.groups()) {
       const counters = new Map<string, Summands>();
       for (const chunk of chunks) addSummands(chunk, logs, counters);
       for (const [name, summands] of counters) {
-        const parts = partsOfSummands(summands, wallMs);
-        if (parts.size !== 0)
-          yield { name: textBytes(name), parts, serialParts: summands.added.get('')?.parts ?? new Map() };
+        const sums = sumsOf(summands, wallMs);
+        if (sums.size !== 0) yield { name: textBytes(name), sums };
       }
     }
   }
 }
 
-function partsOfSummands({ added, removed }: Summands, wallMs: number): CounterParts {
+function sumsOf({ added, removed }: Summands, wallMs: number): CounterSums {
   const parts: CounterParts = new Map();
   for (const [id, summand] of added) {
     const removal = removed.get(id);
@@ -85,7 +75,12 @@ function partsOfSummands({ added, removed }: Summands, wallMs: number): CounterP
     for (const [expiresAtMs, sum] of summand.parts)
       addToPart(parts, expiresAtMs, sum - (removal?.parts.get(expiresAtMs) ?? 0n));
   }
-  return addLiveParts(new Map(), new Map([...parts].filter(([, sum]) => sum !== 0n)), wallMs);
+  const register = added.get('')?.parts;
+  return new Map(
+    [...addLiveParts(new Map(), parts, wallMs)]
+      .map(([expiresAtMs, value]) => [expiresAtMs, { value, serial: register?.get(expiresAtMs) ?? 0n }] as const)
+      .filter(([, sum]) => !isZero(sum)),
+  );
 }
 
 function addSummands(chunk: Uint8Array, logs: BackupLogs, counters: Map<string, Summands>): void {

@@ -23,6 +23,8 @@ export interface PartOptions {
   /** The database that gets the keys of `database`. */
   readonly as?: number | undefined;
   readonly prefix?: string | undefined;
+  /** One store of the application. */
+  readonly store?: 'main' | 'redis' | undefined;
   /** With it, `database` and `as` are numbers of its Redis store, and `prefix` is a part of the names that it uses. */
   readonly application?: ApplicationPart | undefined;
   /** The applications of the backup, for messages. */
@@ -38,6 +40,7 @@ export class RestorePart {
   /** The database of the cluster that gets its keys, if one is chosen. */
   readonly as: number | undefined;
   readonly prefix: string;
+  readonly store: PartOptions['store'];
   readonly isWhole: boolean;
   /** Whether the keys go into another database. */
   readonly isMoved: boolean;
@@ -46,7 +49,7 @@ export class RestorePart {
   readonly #prefixText: string;
 
   /** Throws `CliError` if the options do not go together. */
-  constructor({ database, as, prefix, application, owners }: PartOptions = {}) {
+  constructor({ database, as, prefix, store, application, owners }: PartOptions = {}) {
     if (as !== undefined && database === undefined)
       throw usage('--as needs --database, which names the database in the backup');
     if (
@@ -60,10 +63,13 @@ export class RestorePart {
         : `not atomic, so --as takes one below ${PARTITIONED_DATABASES}`;
       throw usage(`database ${database} is ${range}`);
     }
+    if (store === 'main' && database !== undefined)
+      throw usage('the main store has no databases: leave out --database');
     // A script with an unset variable must not restore everything.
     if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
     this.prefix = prefix ?? '';
-    this.isWhole = database === undefined && prefix === undefined && application === undefined;
+    this.store = store;
+    this.isWhole = (database ?? prefix ?? store ?? application) === undefined;
     this.application = application;
     this.isMoved = as !== undefined && as !== database;
     if (application === undefined) {
@@ -90,24 +96,37 @@ export class RestorePart {
     return application !== undefined && database === 0 ? keyPrefixOf(application.saved.name) + prefix : prefix;
   }
 
+  /** A part builds its large collections among its own keys, so that rights to those suffice. */
+  get stagingPrefix(): string | undefined {
+    return this.isWhole ? undefined : this.prefixIn(0);
+  }
+
   /** The databases of the cluster that the options name. */
   get targets(): number[] {
     const { application, database } = this;
-    if (application !== undefined && database === undefined && this.prefix === '')
-      return [
-        0,
-        ...new DatabaseRange(
-          application.first,
-          Math.min(application.saved.count, (application.held ?? application.saved).count),
-        ).databases,
-      ];
+    if (application !== undefined && database === undefined && this.prefix === '') {
+      const { saved, first, held = saved } = application;
+      const { databases } = new DatabaseRange(first, Math.min(saved.count, held.count));
+      return [0, ...databases].filter((target) => this.#hasStoreOf(target));
+    }
     return database === undefined ? [] : [this.targetOf(database)];
   }
 
   /** For a database of the backup. */
   hasDatabase(database: number): boolean {
     if (this.application === undefined || this.database !== undefined) return (this.database ?? database) === database;
-    return database === 0 || ownerOfDatabase([this.application.saved], database) !== undefined;
+    const isOwn = database === 0 || ownerOfDatabase([this.application.saved], database) !== undefined;
+    return isOwn && this.#hasStoreOf(database);
+  }
+
+  #hasStoreOf(database: number): boolean {
+    return this.store !== (database === 0 ? 'redis' : 'main');
+  }
+
+  /** Whether the application no longer has this database of the cluster. */
+  isGivenBack(target: number): boolean {
+    const { application } = this;
+    return application?.held !== undefined && target >= application.first + application.held.count;
   }
 
   /** Whether a key of the log is in the part. The root of an atomic database is if some of its keys may be. Hot path. */
@@ -129,7 +148,7 @@ export class RestorePart {
 
   /** Counters belong to database 0, and no other can take them. */
   get mayHaveCounters(): boolean {
-    return (this.database ?? 0) === 0 && !this.isMoved;
+    return (this.database ?? 0) === 0 && !this.isMoved && this.#hasStoreOf(0);
   }
 
   hasCounter(name: Uint8Array): boolean {

@@ -41,32 +41,51 @@ export async function planApplications(
   if (part.application !== undefined) {
     const targets = atomicDatabases.map(({ target }) => target);
     requireWhole(part.application.saved.name, logs);
-    requireDatabases(part.application, targets);
+    requireDatabases(part, targets);
     await requireUnchanged(part.application, targets, options);
     return toOpen(part.application);
   }
-  if (part.isMoved) return [];
   const saved = logs.topology?.applications?.all.map(withoutShrinking) ?? [];
+  const targets = atomicDatabases.map(({ target }) => target);
+  const { present, rival } = await findRival(saved, targets, options);
+  if (rival === undefined)
+    return (part.isWhole ? saved : []).filter(
+      (one) => !present.some((held) => isSame(one, held) && !isRestoring(held)),
+    );
+  const message = `nothing is restored, because the application ${rival.name} has other databases than in the backup, or is being removed. Restore each application with --app, and other databases with --database and --as`;
+  throw new CliError('cluster-not-empty', ExitCode.failed, message);
+}
+
+/** An application of a backup. Its manifest does not say whether that was being removed. */
+type SavedOwner = DatabaseOwner & Partial<Pick<WireApplication, 'removal'>>;
+
+function isSame(one: SavedOwner, other: WireApplication): boolean {
+  return (
+    one.name === other.name && one.first === other.first && one.count === other.count && !one.removal && !other.removal
+  );
+}
+
+/** For a restore without `--app`: an application of the cluster that has a name or database which the backup gives to another. */
+export async function findRival(
+  saved: readonly SavedOwner[],
+  targets: readonly number[],
+  options: RegistryOptions & { readonly part: RestorePart },
+): Promise<{ readonly present: readonly WireApplication[]; readonly rival?: WireApplication | undefined }> {
+  const { part } = options;
+  const { as } = part;
   // An application may have taken the database over since. With `--as`, the operator has chosen it, whoever has it now.
-  if (part.as !== undefined && ownerOfDatabase(saved, part.as) === undefined) return [];
+  const isChosen =
+    part.isMoved || (as !== undefined && !saved.some(({ first, count }) => first <= as && as < first + count));
   const entered = part.isWhole ? saved : [];
-  const databases = [
-    ...atomicDatabases.map(({ target }) => target),
-    ...entered.flatMap(({ first, count }) => new DatabaseRange(first, count).databases),
-  ];
-  if (databases.length === 0) return [];
+  const databases = [...targets, ...entered.flatMap(({ first, count }) => new DatabaseRange(first, count).databases)];
+  if (isChosen || databases.length === 0) return { present: [] };
   const present = (await new ApplicationRegistry(options).tryRead())?.newest.all ?? [];
-  const isSame = (one: WireApplication, other: WireApplication): boolean =>
-    one.name === other.name && one.first === other.first && one.count === other.count && !one.removal && !other.removal;
   const rival = present.find(
     (held) =>
       !saved.some((one) => isSame(one, held)) &&
       (entered.some(({ name }) => name === held.name) || databases.some((one) => ownerOfDatabase([held], one))),
   );
-  if (rival === undefined)
-    return entered.filter((one) => !present.some((held) => isSame(one, held) && !isRestoring(held)));
-  const message = `nothing is restored, because the application ${rival.name} has other databases than in the backup, or is being removed. Restore each application with --app, and other databases with --database and --as`;
-  throw new CliError('cluster-not-empty', ExitCode.failed, message);
+  return { present, rival };
 }
 
 /** Reading a backup takes long. Throws `CliError` if the application has ended meanwhile, or has lost one of `targets`. */
@@ -79,9 +98,9 @@ async function requireUnchanged(
   const { name, first } = held;
   const ownerOf = ({ salts }: WireApplication): string => ownerOfApplicationKey(keyIdOfApplication(name, salts[0]));
   const now = findApplication(await new ApplicationRegistry(options).read(), name);
-  const isSame = now?.removal === Removal.none && now.first === first && ownerOf(now) === ownerOf(held);
-  if (isSame && targets.every((target) => target < first + openCountOf(now))) return;
-  const change = isSame ? 'has given databases back' : 'has been removed or replaced';
+  const isKept = now?.removal === Removal.none && now.first === first && ownerOf(now) === ownerOf(held);
+  if (isKept && targets.every((target) => target < first + openCountOf(now))) return;
+  const change = isKept ? 'has given databases back' : 'has been removed or replaced';
   const message = `nothing is restored, because ${name} ${change} meanwhile; see memdb app list, and restore again`;
   throw new CliError('name-in-use', ExitCode.failed, message);
 }
@@ -121,7 +140,7 @@ export async function reserveApplication({ saved, first }: ApplicationPart, opti
 export async function placeApplications(
   applications: readonly WireApplication[],
   options: ApplicationOptions,
-  requireRoom: (topology: WireTopology) => Promise<void>,
+  requireRoom: (topology: WireTopology) => Promise<unknown>,
 ): Promise<void> {
   const { client, timeoutMs, onWarning } = options;
   const registry = new ApplicationRegistry(options);
@@ -228,10 +247,11 @@ export async function placeOfApplication(
 }
 
 /** Throws `CliError` if the backup has keys in a database that the application has given back since. */
-export function requireDatabases({ saved, first, held = saved }: ApplicationPart, targets: readonly number[]): void {
-  const beyond = targets.find((target) => target >= first + held.count);
-  if (beyond === undefined) return;
-  const message = `nothing is restored, because ${saved.name} has ${held.count} databases, and the backup has keys in its database ${beyond - first}. Restore each with --database and --as, or remove the application and restore again`;
+export function requireDatabases(part: RestorePart, targets: readonly number[]): void {
+  const beyond = targets.find((target) => part.isGivenBack(target));
+  if (beyond === undefined || part.application === undefined) return;
+  const { saved, first, held = saved } = part.application;
+  const message = `nothing is restored, because ${saved.name} has ${held.count} databases, and the backup has keys in its database ${beyond - first}. Restore its main store with --store main, and each database with --database and --as. Or remove the application, and restore again`;
   throw new CliError('limit-exceeded', ExitCode.failed, message);
 }
 

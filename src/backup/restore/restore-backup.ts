@@ -2,9 +2,8 @@ import type { Client } from '@memdb/client';
 import type { WireSetting } from '@memdb/protocol';
 import { databaseLimitsOf } from '../../config/cluster-settings.js';
 import type { KeyEntry } from '../../migrate/entry.js';
-import { Demand } from '../../migrate/target/demand.js';
 import { raiseStamps, restoreMarginOf } from '../../migrate/target/raise-stamps.js';
-import { Room, readTopology } from '../../migrate/target/room.js';
+import { FITS_AS_IT_IS, type Fit, Room } from '../../migrate/target/room.js';
 import { exceededLimit } from '../../migrate/target/size-limits.js';
 import type { DatabaseOwners } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
@@ -20,6 +19,7 @@ import { describeTorn, salvageShortfalls } from '../salvaged-text.js';
 import { requireEmpty } from './require-empty.js';
 import {
   existingApplication,
+  findRival,
   placeApplications,
   placeOfApplication,
   planApplications,
@@ -81,7 +81,7 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
     return source.open(async (backup) => resultOf(readContents(backup, given, onEntry), part, NOTHING_WRITTEN));
   }
   const options = { ...given, client, part };
-  const { cluster, begun, keys = {} } = source.manifest;
+  const { cluster, begun, keys = {}, applications = [] } = source.manifest;
   if (!isAtomicDatabase(part.database ?? 0)) await requireAllPartitions(client, 'nothing is restored');
   if (existing === 'refuse') await requireEmpty(client, part, timeoutMs);
   const absent = part.application?.held === undefined ? part.application : undefined;
@@ -92,16 +92,18 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
     // Reading the backup takes long, and programs must not begin on an empty database meanwhile.
     const listed = Object.keys(keys)
       .map(Number)
-      .filter((database) => isAtomicDatabase(database) && part.hasDatabase(database))
+      .filter((database) => isAtomicDatabase(database) && part.hasDatabase(database) && part.prefix === '')
       .map((database) => part.targetOf(database));
-    if (part.application !== undefined) requireDatabases(part.application, listed);
-    await markers.reserve(listed);
+    requireDatabases(part, listed);
+    // Only the logs say for certain that a restore is refused for another application. Until then it touches nothing.
+    if (part.application !== undefined || (await findRival(applications, listed, options)).rival === undefined)
+      await markers.reserve(listed);
     if (markers.marked.length > 0) options.onReserved?.(markers.marked, part.owners);
     return await source.open(async (backup) => {
       const plan = await planRestore(backup, markers, options);
       const { highestCounter, topology } = plan.contents.logs;
-      if (client.topology?.clusterId !== cluster)
-        await raiseStamps(client, highestCounter + restoreMarginOf(topology?.highestNumber ?? 0), timeoutMs);
+      const stamp = highestCounter + restoreMarginOf(topology?.highestNumber ?? 0);
+      await raiseStamps(client, { clusterId: cluster, stamp }, timeoutMs);
       if (absent !== undefined) await reserveApplication(absent, options);
       isWriting = true;
       options.onWriting?.();
@@ -123,7 +125,7 @@ export async function restoreApplication(
 ): Promise<RestoreResult> {
   const { client } = given;
   const options = client && { ...given, client };
-  const isPart = options !== undefined && (chosen.database ?? chosen.prefix) !== undefined;
+  const isPart = options !== undefined && (chosen.database ?? chosen.prefix ?? chosen.store) !== undefined;
   const restore = (from: BackupSource, application: ApplicationPart): Promise<RestoreResult> =>
     restoreBackup(from, { ...given, part: new RestorePart({ ...chosen, application }) });
   const listed = source.manifest.applications?.find((one) => one.name === name);
@@ -171,7 +173,7 @@ async function planRestore(
 ): Promise<RestorePlan> {
   const { client, part, existing, timeoutMs, nowMs } = options;
   const limits = options.allowsLoss ? undefined : options.limits;
-  const demand = new Demand(await readTopology(options));
+  const demand = (await Room.read(options)).newDemand();
   const examine = (entry: KeyEntry): void => {
     requireWithin(limits, entry, part);
     demand.add(entry);
@@ -180,10 +182,7 @@ async function planRestore(
   const { atomicDatabases, libraries, logs, counts } = contents;
   const applications = await planApplications(contents, options);
   for (const entry of libraries) requireWithin(limits, entry, part);
-  for (const { name, parts, serialParts } of contents.counters()) {
-    const entries = [...parts].filter(([expiresAtMs, sum]) => sum !== serialParts.get(expiresAtMs));
-    demand.addCounter(name, entries.length, serialParts.size > 0);
-  }
+  for (const counter of contents.counters()) demand.addCounter(counter);
   await markers.reserve(atomicDatabases.map(({ target }) => target));
   // An element may lie in two pages.
   const mayExceed = limits !== undefined && logs.pageBytes > Math.min(limits.valueBytes, limits.elementBytes / 2);
@@ -216,16 +215,20 @@ async function planRestore(
   const settings = differing.filter(
     (one) => (existing === 'overwrite' || !present.has(one.name)) && !isOfLiveDatabase(one),
   );
-  const requireFit = async (into: Room): Promise<void> => {
-    if (!options.skipsSizeCheck)
-      await into.require(demand, 'nothing is restored', { keepsExisting: existing === 'merge', settings });
-  };
+  function* entries(): Generator<KeyEntry, void> {
+    yield* contents.entries();
+    for (const snapshot of atomicDatabases)
+      if (markers.treatmentOf(snapshot.target) === 'add') yield* snapshot.entries(nowMs());
+  }
+  const fitting = { keepsExisting: existing === 'merge', stagingPrefix: part.stagingPrefix, settings, entries };
+  const requireFit = async (into: Room): Promise<Fit> =>
+    options.skipsSizeCheck ? FITS_AS_IT_IS : into.require(demand, 'nothing is restored', fitting);
   if (existing === 'refuse' && part.isWhole && applications.length > 0) {
     await placeApplications(applications, options, (topology) => requireFit(room.placedAs(topology)));
     room = await Room.read(options);
   }
-  await requireFit(room);
   return {
+    fit: await requireFit(room),
     contents,
     markers,
     room,

@@ -3,7 +3,7 @@ import { EXPIRY_TOLERANCE_MS } from '../../migrate/codecs/differences.js';
 import type { KeyEntry } from '../../migrate/entry.js';
 import type { Demand } from '../../migrate/target/demand.js';
 import { KeyWriter } from '../../migrate/target/key-writer.js';
-import type { Room, RoomOptions } from '../../migrate/target/room.js';
+import type { Fit, Room, RoomOptions } from '../../migrate/target/room.js';
 import type { WriteOptions } from '../../migrate/target/write-options.js';
 import { databaseFlags, describeDatabase } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
@@ -40,6 +40,7 @@ export interface RestorePlan {
   readonly markers: RestoreMarkers;
   readonly room: Room;
   readonly demand: Demand;
+  readonly fit: Fit;
   /** The applications to enter. */
   readonly applications: readonly WireApplication[];
   /** The settings to set, and those for which the cluster keeps a value of its own. */
@@ -94,7 +95,8 @@ export class RestoreWriter {
     this.#options = {
       ...options,
       keepsExisting: existing === 'merge',
-      stagingPrefix: part.isWhole ? undefined : part.prefixIn(0),
+      stagingPrefix: part.stagingPrefix,
+      unchanged: plan.fit.unchanged,
       onRefused: (place, reason, address) => {
         if (++this.#refused > NAMED_MAX) return;
         options.onWarning(`cannot restore ${address === undefined ? place : keyText(address, part)}: ${reason}`);
@@ -109,6 +111,7 @@ export class RestoreWriter {
       contents.atomicDatabases.filter(({ target }) => treatments.includes(markers.treatmentOf(target)));
     const numbersOf = (snapshots: DatabaseSnapshot[]): number[] => snapshots.map(({ target }) => target);
     const last = treated('replace').at(-1)?.target;
+    await this.#plan.fit.prepare();
     await markers.begin(numbersOf(treated('replace')));
     // Counters go first, since one add of a client keeps a counter from being restored.
     const counters = await restoreCounters(contents.counters(), this.#options);

@@ -1,22 +1,24 @@
 import { MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
-import type { CounterValue } from '../../backup/contents/counter-totals.js';
-import type { Entry } from '../../migrate/entry.js';
+import type { Entry, WholeCounter } from '../../migrate/entry.js';
 import { exportRdb, RDB_READERS } from '../../migrate/files/export-rdb.js';
 import { entryToJson } from '../../migrate/files/json-lines.js';
 import { addressIn, atomicDatabaseOfRoot, type KeyAddress, placeOf } from '../../migrate/key-address.js';
 import { featuresOf } from '../../migrate/known-commands.js';
 import { listLibraries } from '../../migrate/libraries.js';
 import { countWithNoun } from '../../migrate/omissions.js';
+import { memberOfOrigin } from '../../migrate/origin.js';
 import { isHeldLock } from '../../migrate/target/held-locks.js';
 import { CollectionError } from '../../migrate/target/key-commands.js';
+import { readOrigin } from '../../migrate/target/raise-stamps.js';
 import { readInOrder } from '../../migrate/target/read-in-order.js';
 import { type ReadOptions, readString } from '../../migrate/target/read-key.js';
 import { scanDatabase } from '../../migrate/target/scan-database.js';
-import { counterParts } from '../../migrate/target/set-counter.js';
+import { readCounter, ZERO_SUM } from '../../migrate/target/set-counter.js';
 import { openKeys } from '../../migrate/target/whole-keys.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonObject } from '../../terminal/json-value.js';
 import { showValue } from '../../terminal/value-text.js';
 import { hasKeyPrefix } from '../cluster/client-views.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -141,6 +143,8 @@ async function printJsonLines(
   const { io, report } = context;
   const isAll = options.database === undefined && options.prefix === undefined && options.store !== 'main';
   report.beginList('entries');
+  const origin = memberOfOrigin(await readOrigin(reading));
+  const print = (document: JsonObject): void => report.listItem(document, `${JSON.stringify(document)}\n`);
   let [count, locks] = [0, 0];
   for await (const entry of entriesOf(
     reading,
@@ -153,10 +157,12 @@ async function printJsonLines(
       continue;
     }
     // A file of nothing but counters must also tell a mirror which store it is of.
-    const document = { ...(options.store === 'main' && { store: 'main' }), ...entryToJson(entry, reading.range) };
-    report.listItem(document, `${JSON.stringify(document)}\n`);
+    const store = options.store === 'main' && { store: 'main' };
+    print({ ...store, ...entryToJson(entry, reading.range), ...(count === 0 && origin) });
     if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
   }
+  // An application that has nothing but locks has tokens too.
+  if (count === 0 && isAll && !reading.range.isAll && reading.databases?.includes(0)) print(origin);
   if (locks > 0)
     report.note(`memdb: ${countWithNoun(locks, 'lock')} left out, since a lock belongs to the program that holds it`);
   report.endList({ count, complete: context.exitCode === ExitCode.done });
@@ -212,11 +218,10 @@ async function* entriesOf(
   libraries: readonly string[],
   onIncomplete: OnIncomplete,
 ): AsyncGenerator<Entry, void, undefined> {
-  const { client, timeoutMs } = reading;
   for (const code of libraries) yield { kind: 'library', code };
   for (const name of (counter ?? []).map((text) => Buffer.from(text))) {
-    const parts = await counterParts(client, name, timeoutMs);
-    yield* entriesOfCounter({ name, parts: parts.size === 0 ? parts.set(0, 0n) : parts });
+    const sums = await readCounter(reading, name);
+    yield* entriesOfCounter({ name, sums: sums.size === 0 ? new Map([[0, ZERO_SUM]]) : sums });
   }
   for await (const [address, found] of openKeys(reading, keysToExport(reading, prefix))) {
     try {
@@ -251,11 +256,11 @@ async function* keysToExport(
   }
 }
 
-function entriesOfCounter({ name, parts }: CounterValue): Entry[] {
-  return [...parts].map(([expiresAtMs, value]) => ({
+function entriesOfCounter({ name, sums }: WholeCounter): Entry[] {
+  return [...sums].map(([expiresAtMs, sum]) => ({
     kind: 'counter',
     name,
-    value,
+    ...sum,
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   }));
 }
@@ -265,18 +270,18 @@ async function* countersOf(
   { client, timeoutMs }: ReadOptions,
   prefix: string,
   onIncomplete: OnIncomplete,
-): AsyncGenerator<CounterValue, void, undefined> {
-  const read = async (name: Uint8Array): Promise<CounterValue | undefined> => {
+): AsyncGenerator<WholeCounter, void, undefined> {
+  const read = async (name: Uint8Array): Promise<WholeCounter | undefined> => {
     try {
-      const parts = await counterParts(client, name, timeoutMs);
-      return parts.size === 0 ? undefined : { name, parts };
+      const sums = await readCounter({ client, timeoutMs }, name);
+      return sums.size === 0 ? undefined : { name, sums };
     } catch (error) {
       if (!(error instanceof MemDbError) || error.code !== 'counter-overflow') throw error;
       onIncomplete(`counter ${showValue(name)}`, error.message);
       return undefined;
     }
   };
-  async function* reads(): AsyncGenerator<() => Promise<CounterValue | undefined>> {
+  async function* reads(): AsyncGenerator<() => Promise<WholeCounter | undefined>> {
     for await (const name of client.countersBytes({ timeoutMs, prefix })) yield () => read(name);
   }
   try {

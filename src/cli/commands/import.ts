@@ -2,15 +2,18 @@ import { type Client, MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { Mirror } from '../../migrate/compare/mirror.js';
 import type { EntryOrRejection } from '../../migrate/entry.js';
-import { readFile } from '../../migrate/files/read-file.js';
+import { type FileOptions, readFile } from '../../migrate/files/read-file.js';
 import { checkRdbFile } from '../../migrate/files/read-rdb-file.js';
 import { countWithNoun, Omissions } from '../../migrate/omissions.js';
+import type { Origin } from '../../migrate/origin.js';
 import { Selection } from '../../migrate/selection.js';
 import { SourceError } from '../../migrate/source/redis-connection.js';
 import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
 import { type ImportResult, importEntries } from '../../migrate/target/import-entries.js';
 import { ImportRoom } from '../../migrate/target/import-room.js';
+import { raiseStamps } from '../../migrate/target/raise-stamps.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
+import { CLIENT_COUNTER_MAX } from '../../model/lamport-clock.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
 import { Place } from '../cluster/place.js';
@@ -36,6 +39,11 @@ interface ImportOptions extends SourceOptions {
   readonly skipSizeCheck?: true;
   readonly yes?: true;
 }
+
+type FileHooks = Pick<FileOptions, 'beforeRdb' | 'onOrigin'>;
+
+/** Clusters that import each other's exports raise each other's stamps. The rest is left for promotions and restores. */
+const IMPORTED_STAMP_MAX: number = CLIENT_COUNTER_MAX / 2;
 
 /** `memdb import FILE`, `memdb import -`, `memdb import --from redis://HOST`. */
 export function registerImport(program: Command, context: CliContext): void {
@@ -68,14 +76,14 @@ export function registerImport(program: Command, context: CliContext): void {
       const server = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
       const chosen = server?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const path = file ?? '-';
-      const entriesOfFile = (selection: Selection, beforeRdb?: () => Promise<void>): AsyncIterable<EntryOrRejection> =>
+      const entriesOfFile = (selection: Selection, hooks?: FileHooks): AsyncIterable<EntryOrRejection> =>
         readFile(io.readChunks(path), {
           path,
           encoding: options.encoding,
           nowMs: () => io.nowMs(),
           selection,
           needsEntries: options.mirror === true,
-          ...(beforeRdb && { beforeRdb }),
+          ...hooks,
         });
       if (options.dryRun) {
         const { runDryRun } = await import('./import-dry-run.js');
@@ -112,7 +120,8 @@ export function registerImport(program: Command, context: CliContext): void {
         // Nothing checks the room while a server is followed.
         const wantsSize = room.wantsSize || (options.follow && !options.skipSizeCheck);
         if (wantsSize && redis !== undefined) await requireRoom(room, redis);
-        else if (room.wantsSize && io.isFile(path)) await room.requireForFile(entriesOfFile(selection, checkRdb));
+        else if (room.wantsSize && io.isFile(path))
+          await room.requireForFile(() => entriesOfFile(selection, { beforeRdb: checkRdb }));
         context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
         if (redis !== undefined && options.follow) {
           const { runFollow } = await import('./import-follow.js');
@@ -122,7 +131,8 @@ export function registerImport(program: Command, context: CliContext): void {
           if (!room.wantsSize) await checkRdb();
           await warn();
         };
-        const lines = redis === undefined ? entriesOfFile(selection, beforeRdb) : entriesOf(redis);
+        const onOrigin = (origin: Origin | undefined): Promise<void> => passTokens(context, client, origin, timeoutMs);
+        const lines = redis === undefined ? entriesOfFile(selection, { beforeRdb, onOrigin }) : entriesOf(redis);
         await copy(context, client, lines, selection, room, omissions, options);
         const spared = options.mirror && selection.sparedStore;
         const [store, databases] = spared === 'main' ? ['main store', [0]] : ['Redis store', place.range.databases];
@@ -135,14 +145,34 @@ export function registerImport(program: Command, context: CliContext): void {
   );
 }
 
+/** Lets the cluster's fencing tokens pass those of a file's origin, or says that they may not. */
+async function passTokens(
+  { report }: CliContext,
+  client: Client,
+  origin: Origin | undefined,
+  timeoutMs: number,
+): Promise<void> {
+  const isOwn = origin?.clusterId === client.topology?.clusterId;
+  if (origin !== undefined && (isOwn || origin.stamp <= IMPORTED_STAMP_MAX))
+    return raiseStamps(client, origin, timeoutMs);
+  report.note(
+    origin === undefined
+      ? "memdb: only an export of MemDB 0.8.0 or later tells its cluster's fencing tokens. If this data comes from another cluster, the tokens of locks may be lower here than there"
+      : "memdb: warning: the fencing tokens of the file's cluster are too high for an import to pass them, so those of locks may be lower here. A restore of a backup passes them",
+  );
+}
+
 /** A source may allow replicas, and refuse the commands that a sample needs. */
 async function requireRoom(room: ImportRoom, redis: RedisSourceOptions): Promise<void> {
   // The copy opens the source again, and gives its notes then.
-  const source = await RedisSource.open({ ...redis, onNote: () => {} });
-  await room.requireForServer(source, redis.selection).catch((error: unknown) => {
-    if (!(error instanceof SourceError)) throw error;
-    redis.onNote(`warning: whether the data fits is not known before the copy: ${error.message}`);
-  });
+  const silent = { ...redis, onNote: () => {} };
+  const source = await RedisSource.open(silent);
+  await room
+    .requireForServer(source, redis.selection, () => entriesOf(silent))
+    .catch((error: unknown) => {
+      if (!(error instanceof SourceError)) throw error;
+      redis.onNote(`warning: whether the data fits is not known before the copy: ${error.message}`);
+    });
 }
 
 async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {
@@ -196,6 +226,7 @@ async function copy(
     keepsExisting: options.ifAbsent === true,
     call: callOfCluster(client, context),
     room,
+    unchanged: room.unchanged,
     omissions,
     onProgress: (stored) => showProgress(`${stored} so far`),
   });

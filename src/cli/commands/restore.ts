@@ -42,6 +42,12 @@ export function registerRestore(program: Command, context: CliContext): void {
     .addOption(
       databaseOption('with --database: restore it into this one, which is of the same kind or application', '--as'),
     )
+    .addOption(
+      new Option('--store <name>', 'only this store of the application; its counters are in main').choices([
+        'main',
+        'redis',
+      ]),
+    )
     .option('--prefix <text>', 'only keys and counters that begin so')
     .option('--merge', 'add the missing keys, even those deleted on purpose; also to go on after an interruption')
     .addOption(
@@ -59,6 +65,8 @@ export function registerRestore(program: Command, context: CliContext): void {
 async function runRestore(options: RestoreOptions, context: CliContext): Promise<void> {
   const { io, report } = context;
   const { app } = options;
+  if (options.store !== undefined && app === undefined)
+    throw new CliError('usage', ExitCode.usage, 'only an application has two stores, so --store needs --app');
   // An application's numbers are checked against its own databases, once those are known.
   const numbers = app === undefined || options.database === undefined ? options : { ...options, as: undefined };
   const chosen = new RestorePart(numbers);
@@ -119,7 +127,11 @@ async function runRestore(options: RestoreOptions, context: CliContext): Promise
     if (dryRun && !report.json && result.settings.length > 0)
       report.note(`memdb: the backup has these settings:${settingCommands(result.settings)}`);
     if (!chosen.isWhole && !dryRun && result.keys + result.counters + result.torn + result.expired === 0) {
-      const ofApplication = options.database === undefined ? ` in the application ${app}` : ` of ${app}'s Redis store`;
+      const store = options.database === undefined ? options.store : 'redis';
+      const ofApplication =
+        store === undefined
+          ? ` in the application ${app}`
+          : ` of ${app}'s ${store === 'main' ? 'main' : 'Redis'} store`;
       const message = `restore point ${id} has no ${chosen.describe(chosen.database)}${app === undefined ? '' : ofApplication}. Choose another with --at; \`memdb backups --from ${shellWord(target.name)}\` shows the keys of each`;
       throw new CliError('nothing-to-restore', ExitCode.failed, message);
     }

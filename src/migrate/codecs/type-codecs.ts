@@ -25,6 +25,8 @@ export interface TypeCodec {
   /** How often MemDB stores the bytes of an element, and how many it needs beside them. */
   readonly copies: number;
   readonly overheadBytes: number;
+  /** What an element counts against the limit of a database or an application. */
+  readonly countedBytes: (element: Element) => number;
   /** An element in JSON, for the message about an invalid one. */
   readonly shape: string;
   readonly toJson: (element: Element, encode: (word: string) => string) => JsonValue;
@@ -55,6 +57,7 @@ export const TYPE_CODECS: Readonly<Record<ElementsTypeName, TypeCodec>> = {
     difference: (source, stored) => membersDifference(source, stored, 'field'),
     copies: 1,
     overheadBytes: 12,
+    countedBytes: ([name, value, expiry]) => name.length + value.length + 4 + (expiry ? 2 * name.length + 24 : 0),
     shape: 'a pair of strings, such as ["field","value"], and perhaps the time at which it expires',
     toJson: ([name, value, ...expiry], encode) => [
       encode(name),
@@ -73,6 +76,7 @@ export const TYPE_CODECS: Readonly<Record<ElementsTypeName, TypeCodec>> = {
     add: (members) => [['sadd', ...members.flat()]],
     difference: (source, stored) => membersDifference(source, stored, 'member'),
     overheadBytes: 10,
+    countedBytes: ([member]) => member.length + 4,
   },
   zset: {
     isOrdered: false,
@@ -80,6 +84,7 @@ export const TYPE_CODECS: Readonly<Record<ElementsTypeName, TypeCodec>> = {
     difference: (source, stored) => membersDifference(source, stored, 'member', (score) => scoreOf(score)),
     copies: 2,
     overheadBytes: 30,
+    countedBytes: ([member]) => 2 * member.length + 22,
     shape: 'a string and a score, such as ["member",1.5] or ["member","inf"]',
     toJson: ([member, score], encode) => [encode(member), score],
     fromJson: (item, decode) => {
@@ -93,6 +98,7 @@ export const TYPE_CODECS: Readonly<Record<ElementsTypeName, TypeCodec>> = {
     add: (elements) => [['rpush', ...elements.flat()]],
     difference: sequenceDifference,
     overheadBytes: 4,
+    countedBytes: ([element]) => element.length + 2,
   },
   stream: {
     isOrdered: true,
@@ -104,6 +110,7 @@ export const TYPE_CODECS: Readonly<Record<ElementsTypeName, TypeCodec>> = {
     difference: (source, stored) => sequenceDifference(source, stored) ?? streamDifference(source, stored),
     copies: 1,
     overheadBytes: 10,
+    countedBytes: ([, ...words]) => words.reduce((sum, { length }) => sum + length + 1, 17),
     shape: 'an id and pairs of strings, such as ["1700000000000-0","field","value"]',
     toJson: ([id, ...words], encode) => [id, ...words.map(encode)],
     fromJson: (item, decode) => {

@@ -3,7 +3,15 @@ import { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
-import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from '../entry.js';
+import {
+  type CounterSum,
+  type Entry,
+  type EntryOrRejection,
+  entryFromFields,
+  isCounter,
+  normalizeFieldName,
+} from '../entry.js';
+import { type Origin, originOfMember } from '../origin.js';
 import { partToJson } from './collection-json.js';
 
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
@@ -15,7 +23,7 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
   const { expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
   if (entry.kind === 'counter')
-    return { ...bytesField('counter', entry.name), value: `${entry.value}`, ...(expiresAt && { expiresAt }) };
+    return { ...bytesField('counter', entry.name), ...sumToJson(entry), ...(expiresAt && { expiresAt }) };
   const { key, database } = entry;
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
   return {
@@ -28,10 +36,23 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
   };
 }
 
+/** A sum of one kind of adds has null for the other kind, which older imports ignore. */
+function sumToJson({ value, serial }: CounterSum): JsonObject {
+  if (serial === undefined) return { value: `${value}` };
+  if (serial === 0n) return { value: `${value}`, serial: null };
+  return { value: `${value}`, ...(serial === value ? { plain: null } : { serial: `${serial}` }) };
+}
+
+interface JsonOptions {
+  readonly nowMs: () => number;
+  /** Awaited before the entry that names an origin. */
+  readonly onOrigin?: (origin: Origin) => Promise<void>;
+}
+
 /** Reads the entries of a JSON Lines text. A line that begins with `#` or `//` is a comment. */
 export async function* readJsonLines(
   text: AsyncIterable<string>,
-  nowMs: () => number,
+  options: JsonOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   let number = 0;
   for await (const line of linesOf(text)) {
@@ -41,16 +62,20 @@ export async function* readJsonLines(
     if (json === '' || json.startsWith('#') || json.startsWith('//')) continue;
     const place = `line ${number}`;
     const problem = syntaxProblem(json);
-    yield problem === undefined
-      ? parseJsonEntry(json, place, nowMs())
-      : { place, reason: `it is not JSON: ${problem}` };
+    if (problem !== undefined) {
+      yield { place, reason: `it is not JSON: ${problem}` };
+      continue;
+    }
+    const { found, origin } = parseJsonEntry(json, place, options.nowMs());
+    if (origin !== undefined) await options.onOrigin?.(origin);
+    if (found !== undefined) yield found;
   }
 }
 
 /** The entries of one JSON document, which is held in memory: a list of objects, or what `export --json` prints. */
 export async function* readJsonList(
   text: AsyncIterable<string>,
-  nowMs: () => number,
+  options: JsonOptions,
   file: string,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   const failure = (problem: string): CliError => new CliError('not-json-lines', ExitCode.failed, `${file} ${problem}`);
@@ -65,7 +90,9 @@ export async function* readJsonList(
   const isExport = parts[0]?.name === 'entries';
   if (isExport && !parts[0].source.startsWith('[')) throw failure('has "entries" that are no list');
   for (const [index, { source }] of (isExport ? jsonParts(parts[0].source) : parts).entries()) {
-    yield parseJsonEntry(source, `entry ${index + 1}`, nowMs());
+    const { found, origin } = parseJsonEntry(source, `entry ${index + 1}`, options.nowMs());
+    if (origin !== undefined) await options.onOrigin?.(origin);
+    if (found !== undefined) yield found;
   }
   if (parts.some(({ name, source }) => name === 'complete' && source === 'false')) {
     yield { place: file, reason: 'the export that wrote it failed, so entries are missing' };
@@ -100,25 +127,30 @@ function syntaxProblem(json: string): string | undefined {
   }
 }
 
-function parseJsonEntry(json: string, place: string, nowMs: number): EntryOrRejection {
-  const fields = parseJsonMembers(json);
-  const entry = typeof fields === 'string' ? fields : entryFromFields(fields, nowMs);
-  return typeof entry === 'string' ? { place, reason: entry } : { place, entry };
-}
-
-/**
- * Parses a JSON object into its members as strings, or returns an error message. A member that is not a string keeps
- * its source text.
- */
-function parseJsonMembers(json: string): ReadonlyMap<string, string> | string {
-  if (!json.startsWith('{')) return 'it is not a JSON object such as {"key":"a","value":"1"}';
+/** An object may have nothing but an origin. A member that is not a string keeps its source text. */
+function parseJsonEntry(
+  json: string,
+  place: string,
+  nowMs: number,
+): { readonly found?: EntryOrRejection; readonly origin?: Origin | undefined } {
+  const rejected = (reason: string) => ({ found: { place, reason } });
+  if (!json.startsWith('{')) return rejected('it is not a JSON object such as {"key":"a","value":"1"}');
   const fields = new Map<string, string>();
+  let origin: Origin | undefined;
+  let absentKind: string | undefined;
   for (const { name = '', source } of jsonParts(json)) {
     const field = normalizeFieldName(name);
-    if (source === 'null') {
-      if (field === 'value') return 'its value is null: leave the line out, or write "" for an empty value';
-    } else if (fields.has(field)) return `it has ${JSON.stringify(name)} twice: keep one`;
-    else fields.set(field, storedText(source));
+    if (source !== 'null') {
+      if (fields.has(field)) return rejected(`it has ${JSON.stringify(name)} twice: keep one`);
+      fields.set(field, storedText(source));
+    } else if (field === 'value')
+      return rejected('its value is null: leave the line out, or write "" for an empty value');
+    else if (field === 'serial' || field === 'plain') absentKind = field;
+    else origin ??= originOfMember(name);
   }
-  return fields;
+  if (origin !== undefined && fields.size === 0) return { origin };
+  if (absentKind !== undefined && isCounter(fields) && !fields.has('serial'))
+    fields.set('serial', absentKind === 'serial' ? '0' : (fields.get('value') ?? ''));
+  const entry = entryFromFields(fields, nowMs);
+  return { found: typeof entry === 'string' ? { place, reason: entry } : { place, entry }, origin };
 }

@@ -1,5 +1,6 @@
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { EntryOrRejection } from '../entry.js';
+import type { Origin } from '../origin.js';
 import { Selection } from '../selection.js';
 import { findHeader, readCsv } from './csv.js';
 import { readJsonLines, readJsonList } from './json-lines.js';
@@ -18,6 +19,8 @@ export interface FileOptions {
   readonly needsEntries?: boolean;
   /** Awaited before the first entry of an RDB file. */
   readonly beforeRdb?: () => Promise<void>;
+  /** Awaited before the entry that names an origin, and with undefined at the end of JSON that has named none. */
+  readonly onOrigin?: (origin: Origin | undefined) => Promise<void>;
 }
 
 /** Characters that are read ahead to detect the format. */
@@ -42,7 +45,7 @@ export async function* readFile(
 /** The text shows whether it is JSON or CSV, and failing that the name of the file. */
 async function* readTextFile(
   chunks: AsyncIterable<Uint8Array>,
-  { path, encoding, nowMs, needsEntries }: FileOptions,
+  { path, encoding, nowMs, needsEntries, onOrigin }: FileOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   const name = nameOfFile(path);
   const { start, textFrom } = await peekText(readText(chunks, encoding, name), FORMAT_DETECTION_CHARACTERS);
@@ -51,13 +54,25 @@ async function* readTextFile(
   const headerAt = findHeader(start)?.start ?? Number.POSITIVE_INFINITY;
   const jsonAt = JSON_START.exec(start)?.index ?? Number.POSITIVE_INFINITY;
   const hasHeader = headerAt < jsonAt && !first.startsWith('{');
-  // A list shows where it ends, so an empty one is meant.
-  if (!hasHeader && /^(\[|\{\s*"entries"\s*:)/.test(first))
-    return yield* readJsonList(textFrom(comments.length), nowMs, name);
+  const isList = !hasHeader && /^(\[|\{\s*"entries"\s*:)/.test(first);
   const isJson =
     !hasHeader && (first === '' || first.startsWith('{') || Number.isFinite(jsonAt) || JSON_FILE.test(path));
-  let isEmpty = true;
-  for await (const line of isJson ? readJsonLines(textFrom(0), nowMs) : readCsv(textFrom(0), nowMs, name)) {
+  let hasOrigin = false;
+  const json = {
+    nowMs,
+    onOrigin: async (origin: Origin): Promise<void> => {
+      hasOrigin = true;
+      await onOrigin?.(origin);
+    },
+  };
+  // A list shows where it ends, so an empty one is meant.
+  let isEmpty = !isList;
+  const lines = isList
+    ? readJsonList(textFrom(comments.length), json, name)
+    : isJson
+      ? readJsonLines(textFrom(0), json)
+      : readCsv(textFrom(0), nowMs, name);
+  for await (const line of lines) {
     isEmpty = false;
     yield line;
   }
@@ -65,4 +80,5 @@ async function* readTextFile(
     const message = `${name} has no entry, so nothing is removed. Has the program that wrote it failed? To empty a database, use memdb redis FLUSHDB`;
     throw new CliError('no-input', ExitCode.failed, message);
   }
+  if ((isList || isJson) && !hasOrigin) await onOrigin?.(undefined);
 }

@@ -1,6 +1,6 @@
 import { latin1 } from '../../terminal/value-text.js';
 import { type CollectionPart, follows } from '../collection-part.js';
-import type { KeyAddress } from '../key-address.js';
+import { idOf, type KeyAddress } from '../key-address.js';
 import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 import { isTooLarge, type KeyCommands } from './key-commands.js';
 import { isPassing, ReplyLost } from './settled-relay.js';
@@ -98,8 +98,12 @@ export class CollectionWriter {
   async #begin(part: CollectionPart, place: string): Promise<void> {
     const open: OpenCollection = { last: part, place, staged: undefined };
     try {
-      if (await this.#isKept(part.key)) this.#keep(part);
-      else if (isOneTransaction(part) && (await this.#writeInOneTransaction(part))) this.written++;
+      if (this.#options.unchanged?.has(idOf(part))) this.written++;
+      else if (await this.#isKept(part.key)) {
+        this.#keep(part);
+        // An earlier run may have ended before it deleted its staging key.
+        if (part.hasMore) await new StagedCollection(this.#commands, part, this.#options).discard();
+      } else if (isOneTransaction(part) && (await this.#writeInOneTransaction(part))) this.written++;
       else open.staged = new StagedCollection(this.#commands, part, this.#options);
     } catch (error) {
       this.#refuseOrThrow(open, error);

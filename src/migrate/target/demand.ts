@@ -4,8 +4,8 @@ import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import { liveBytesOf } from '../../model/eviction-policy.js';
 import type { Placement } from '../../storage/index/placement.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import { bytesOfEntry, type KeyEntry } from '../entry.js';
-import type { KeyAddress } from '../key-address.js';
+import { bytesOfEntry, type KeyEntry, type WholeCounter } from '../entry.js';
+import { idOf, type KeyAddress } from '../key-address.js';
 import { KeyHasher } from '../key-hasher.js';
 
 /** What a node needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
@@ -13,16 +13,21 @@ const KEY_OVERHEAD_BYTES = 40;
 /** This includes the proposer's index, and the journal (docs/reference/sizing.md). */
 const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
-const COUNTER_OVERHEAD_BYTES = 160;
-const COUNTER_ENTRY_OVERHEAD_BYTES = 72;
+/** What a collection of a main store counts against its application's limit, beside what a string does. */
+const COUNTED_COLLECTION_BYTES = 76;
+const COUNTER_ENTRY_OVERHEAD_BYTES = 68;
+const REGISTER_OVERHEAD_BYTES = 108;
+const REGISTER_PART_BYTES = 16;
 const SAMPLES_MAX = 2048;
 
-/** The size of a string, or of a part of a collection. */
+/** The size of a string, of a part of a collection, or of a counter. */
 export interface EntrySize extends KeyAddress {
+  /** A `large` collection has several parts, and is built beside the key that it replaces. */
+  readonly kind: 'key' | 'large' | 'counter';
   /** 1 for a string or a first part, and otherwise 0. */
   readonly keys: number;
-  /** The bytes of its name, and of its value or elements as they are stored. */
-  readonly bytes: number;
+  /** What it counts against the limit of its database or application. */
+  readonly liveBytes: number;
   /** The estimate of what it takes on each replica. */
   readonly memoryBytes: number;
 }
@@ -31,39 +36,73 @@ export interface EntrySize extends KeyAddress {
 export function sizeOf(entry: KeyEntry, elementCount?: number): EntrySize {
   const { key, database } = entry;
   const keys = entry.kind === 'key' || entry.number === 1 ? 1 : 0;
-  let overhead = database === undefined ? KEY_OVERHEAD_BYTES : ATOMIC_KEY_OVERHEAD_BYTES;
-  let bytes = bytesOfEntry(entry) - key.length;
-  if (entry.kind === 'collection') {
-    const [{ copies, overheadBytes }, { length }] = [TYPE_CODECS[entry.type], entry.elements];
-    bytes = Math.round(
-      (copies * bytes + overheadBytes * length) * (elementCount === undefined ? 1 : elementCount / Math.max(1, length)),
-    );
-    overhead += COLLECTION_OVERHEAD_BYTES;
-  }
-  bytes += keys * key.length;
-  return { key, database, keys, bytes, memoryBytes: bytes + keys * overhead };
+  const isAtomic = database !== undefined;
+  const bytes = bytesOfEntry(entry) - key.length;
+  const liveOfKey = keys * (key.length + (isAtomic ? liveBytesOf(KEY_RECORD_HEAD_BYTES, 1) : KEY_OVERHEAD_BYTES));
+  const memoryOfKey = keys * (key.length + (isAtomic ? ATOMIC_KEY_OVERHEAD_BYTES : KEY_OVERHEAD_BYTES));
+  if (entry.kind === 'key')
+    return { kind: 'key', key, database, keys, liveBytes: liveOfKey + bytes, memoryBytes: memoryOfKey + bytes };
+  const [{ copies, overheadBytes, countedBytes }, { elements }] = [TYPE_CODECS[entry.type], entry];
+  const scale = elementCount === undefined ? 1 : elementCount / Math.max(1, elements.length);
+  const counted = elements.reduce((sum, element) => sum + countedBytes(element), 0);
+  const stored = copies * bytes + overheadBytes * elements.length;
+  return {
+    kind: entry.hasMore || entry.number > 1 || scale > 1 ? 'large' : 'key',
+    ...{ key, database, keys },
+    liveBytes: liveOfKey + (isAtomic ? 0 : keys * COUNTED_COLLECTION_BYTES) + Math.round(scale * counted),
+    memoryBytes: memoryOfKey + keys * COLLECTION_OVERHEAD_BYTES + Math.round(scale * stored),
+  };
 }
 
-/** What one atomic database is to get, or the databases 0 to 15 together. */
-export class DatabaseDemand {
+/** A large collection, as far as a demand has its parts. */
+export interface LargeCollection extends KeyAddress {
+  /** Whether the demand has its first part, so that this run has not begun to build it. */
+  readonly isUnbegun: boolean;
+  liveBytes: number;
+}
+
+/** What one atomic database is to get, or the databases 0 to 15 together, or the main store of an application. */
+export class StoreDemand {
+  /** The databases 0 to 15 share the number 0. */
+  readonly database: number;
+  /** Set for a main store. */
+  readonly application: string | undefined;
   /** The memory that each partition needs, and the number of its stored keys. */
   readonly memoryBytes: Float64Array;
   readonly keys: Float64Array;
-  /** What counts against the limit of an atomic database. */
+  /** What counts against the limit of an atomic database, or of an application. */
   liveBytes = 0;
-  /** An entry for every so many bytes, from which to tell how much of the data a cluster has already. */
+  /** By `idOf`. */
+  readonly large: Map<string, LargeCollection> = new Map();
+  /** Another entry for every so many bytes, from which to tell how much of the data a cluster has already. */
   samples: EntrySize[] = [];
   #strideBytes = 32;
   #unsampledBytes = 0;
 
-  constructor(partitions: number) {
+  constructor(database: number, application: string | undefined, partitions: number) {
+    this.database = database;
+    this.application = application;
     this.memoryBytes = new Float64Array(partitions);
     this.keys = new Float64Array(partitions);
   }
 
-  sample(size: EntrySize, weight: number): void {
+  add(size: EntrySize, partition: number, weight: number): void {
+    this.memoryBytes[partition] += weight * size.memoryBytes;
+    if (this.database === 0) this.keys[partition] += weight * size.keys;
+    this.liveBytes += weight * size.liveBytes;
+    // A large collection is looked at by itself, unless it also stands for others.
+    this.#sample(size, size.kind === 'large' ? weight - 1 : weight);
+    if (size.kind !== 'large') return;
+    const { key, database, keys, liveBytes } = size;
+    const id = idOf(size);
+    const large = this.large.get(id) ?? { key: new Uint8Array(key), database, isUnbegun: keys === 1, liveBytes: 0 };
+    large.liveBytes += liveBytes;
+    this.large.set(id, large);
+  }
+
+  #sample(size: EntrySize, weight: number): void {
     let copy: EntrySize | undefined;
-    for (this.#unsampledBytes += weight * size.memoryBytes; this.#unsampledBytes >= this.#strideBytes; ) {
+    for (this.#unsampledBytes += weight * size.liveBytes; this.#unsampledBytes >= this.#strideBytes; ) {
       this.#unsampledBytes -= this.#strideBytes;
       copy ??= { ...size, key: new Uint8Array(size.key) };
       if (this.samples.push(copy) < SAMPLES_MAX) continue;
@@ -73,22 +112,37 @@ export class DatabaseDemand {
   }
 }
 
+/** Tells which application's main store has a name of database 0. */
+export interface MainStores {
+  readonly ownerOf: (name: Uint8Array) => string | undefined;
+  /** The length of the prefix that the client puts before each name. */
+  readonly prefixBytes: number;
+}
+
 /** An estimate of the memory that a restore or an import needs in a cluster. */
 export class Demand {
-  /** By the number of an atomic database. The databases 0 to 15 share the number 0. */
-  readonly databases: Map<number, DatabaseDemand> = new Map();
   /** The live bytes of each atomic database that is emptied first. */
   readonly replaced: Map<number, number> = new Map();
+  /** By the number of a database, or by the name of the application that has the main store. */
+  readonly #stores: Map<number | string, StoreDemand> = new Map();
   readonly #hasher: KeyHasher = new KeyHasher();
   readonly #placement: Placement;
+  readonly #mainStores: MainStores;
+  /** The last counter with a register. A file has the further sums of a counter in the next lines. */
+  #registerName: Uint8Array | undefined;
 
-  constructor(placement: Placement) {
+  constructor(placement: Placement, mainStores: MainStores) {
     this.#placement = placement;
+    this.#mainStores = mainStores;
+  }
+
+  get stores(): StoreDemand[] {
+    return [...this.#stores.values()];
   }
 
   /** The databases that get keys beside those that they have. */
   get extended(): number[] {
-    return [...this.databases.keys()].filter((database) => !this.replaced.has(database));
+    return this.stores.map(({ database }) => database).filter((database) => !this.replaced.has(database));
   }
 
   add(entry: KeyEntry): void {
@@ -97,37 +151,46 @@ export class Demand {
 
   /** Adds an entry that stands for `weight` such entries. */
   addSize(size: EntrySize, weight: number): void {
-    const { key, database, keys, bytes, memoryBytes } = size;
-    const demand = this.#of(database ?? 0);
+    const { key, database } = size;
     const partition = this.#partitionOf(database === undefined ? key : databaseKeyPrefix(database));
-    demand.memoryBytes[partition] += weight * memoryBytes;
-    if (database === undefined) demand.keys[partition] += weight * keys;
-    else demand.liveBytes += weight * liveBytesOf(bytes + keys * KEY_RECORD_HEAD_BYTES, keys);
-    demand.sample(size, weight);
+    const store = this.#of(database ?? 0, key);
+    store.add(size, partition, weight);
+    if (database === undefined) store.liveBytes += weight * size.keys * this.#mainStores.prefixBytes;
   }
 
   /** A counter has an entry for each expiry of its plain adds, and one register for all serial ones. */
-  addCounter(name: Uint8Array, entries = 0, hasRegister = true): void {
-    this.#of(0).memoryBytes[this.#partitionOf(name, counterSeed(this.#placement.hashSeed))] +=
-      entries * (name.length + COUNTER_ENTRY_OVERHEAD_BYTES) + (hasRegister ? name.length + COUNTER_OVERHEAD_BYTES : 0);
+  addCounter({ name, sums }: WholeCounter): void {
+    const nameBytes = name.length + this.#mainStores.prefixBytes;
+    const isFollowing = this.#registerName !== undefined && Buffer.compare(this.#registerName, name) === 0;
+    let [bytes, hasRegister] = [0, isFollowing];
+    for (const [expiresAtMs, { value, serial = value }] of sums) {
+      if (serial !== value) bytes += nameBytes + COUNTER_ENTRY_OVERHEAD_BYTES;
+      if (serial === 0n) continue;
+      bytes += (hasRegister ? 0 : nameBytes + REGISTER_OVERHEAD_BYTES) + (expiresAtMs === 0 ? 0 : REGISTER_PART_BYTES);
+      hasRegister = true;
+    }
+    if (hasRegister) this.#registerName = name;
+    const size = { kind: 'counter', key: name, keys: 0, liveBytes: bytes, memoryBytes: bytes } as const;
+    this.#of(0, name).add(size, this.#partitionOf(name, counterSeed(this.#placement.hashSeed)), 1);
   }
 
   /** Adds a whole atomic database, with the bytes that its root counts. */
   replace(database: number, { keys, bytes }: { readonly keys: number; readonly bytes: number }): void {
-    const demand = this.#of(database);
-    demand.memoryBytes[this.#partitionOf(databaseKeyPrefix(database))] =
-      bytes + keys * (ATOMIC_KEY_OVERHEAD_BYTES - KEY_RECORD_HEAD_BYTES);
-    demand.liveBytes = liveBytesOf(bytes, keys);
-    this.replaced.set(database, demand.liveBytes);
+    const root = databaseKeyPrefix(database);
+    const store = this.#of(database, root);
+    store.memoryBytes[this.#partitionOf(root)] = bytes + keys * (ATOMIC_KEY_OVERHEAD_BYTES - KEY_RECORD_HEAD_BYTES);
+    store.liveBytes = liveBytesOf(bytes, keys);
+    this.replaced.set(database, store.liveBytes);
   }
 
-  #of(database: number): DatabaseDemand {
-    let demand = this.databases.get(database);
-    if (demand === undefined) {
-      demand = new DatabaseDemand(this.#placement.partitions);
-      this.databases.set(database, demand);
+  #of(database: number, name: Uint8Array): StoreDemand {
+    const application = database === 0 ? this.#mainStores.ownerOf(name) : undefined;
+    let store = this.#stores.get(application ?? database);
+    if (store === undefined) {
+      store = new StoreDemand(database, application, this.#placement.partitions);
+      this.#stores.set(application ?? database, store);
     }
-    return demand;
+    return store;
   }
 
   #partitionOf(name: Uint8Array, seed: number = this.#placement.hashSeed): number {

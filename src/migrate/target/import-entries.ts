@@ -1,4 +1,4 @@
-import type { EntryOrRejection } from '../entry.js';
+import { counterOfEntry, type EntryOrRejection } from '../entry.js';
 import { featuresOf } from '../known-commands.js';
 import { loadLibrary } from '../libraries.js';
 import type { Omissions } from '../omissions.js';
@@ -35,21 +35,24 @@ export async function importEntries(options: ImportOptions): Promise<ImportResul
   const { source, room, nowMs, onProgress, omissions } = options;
   const writing = { ...options, onRefused: omissions.onRefused, onOmitted: omissions.onOmitted };
   const keys = new KeyWriter(writing);
-  const counters = new CounterWriter(writing);
+  const counters = new CounterWriter({ ...writing, isWhole: false, remedy: 'repeat the import' });
   const libraries = { written: 0, kept: 0, omitted: 0 };
   let expired = 0;
   let isExpired = false;
   const flush = async (): Promise<void> => {
     await keys.flush();
-    await counters.finish();
+    await counters.flush();
   };
-  for await (const batch of room.admit(source, flush)) {
+  const countersDone = (): number => Object.values(counters.counts).reduce((sum, count) => sum + count);
+  const store = async (batch: readonly EntryOrRejection[]): Promise<void> => {
     for (const line of batch) {
       const { place } = line;
       if ('reason' in line) omissions.onRefused(place, line.reason);
       else if ('otherType' in line) omissions.onOtherType(line.otherType);
-      else if (line.entry.kind === 'counter') await counters.add(line.entry, place);
-      else if (line.entry.kind === 'library') libraries[await storeLibrary(options, line.entry.code, place)]++;
+      else if (line.entry.kind === 'counter') {
+        if ((line.entry.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs()) expired++;
+        else await counters.add(counterOfEntry(line.entry), place);
+      } else if (line.entry.kind === 'library') libraries[await storeLibrary(options, line.entry.code, place)]++;
       else {
         const { entry } = line;
         const isFirst = entry.kind === 'key' || entry.number === 1;
@@ -59,13 +62,22 @@ export async function importEntries(options: ImportOptions): Promise<ImportResul
         else if (isFirst) expired++;
       }
     }
-    onProgress(keys.written + keys.kept + counters.written + counters.kept);
+    onProgress(keys.written + keys.kept + countersDone());
+  };
+  try {
+    for await (const batch of room.admit(source, flush)) await store(batch);
+  } catch (error) {
+    // A collection that is half built would keep its room.
+    await keys.abandon();
+    throw error;
   }
   await keys.finish();
   await counters.finish();
   for (const loss of await room.losses()) omissions.onLoss(loss);
-  const kept = keys.kept + counters.kept + libraries.kept;
-  return { keys: keys.written, counters: counters.written, libraries: libraries.written, kept, expired };
+  const { same, differing } = counters.counts;
+  const countersKept = options.keepsExisting ? same + differing : 0;
+  const kept = keys.kept + countersKept + libraries.kept;
+  return { keys: keys.written, counters: countersDone() - countersKept, libraries: libraries.written, kept, expired };
 }
 
 export async function storeLibrary(

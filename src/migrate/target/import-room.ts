@@ -1,9 +1,10 @@
-import { bytesOfEntry, type EntryOrRejection } from '../entry.js';
+import { bytesOfEntry, counterOfEntry, type EntryOrRejection, type KeyEntry } from '../entry.js';
+import { idOf } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import type { RedisSource } from '../source/redis-source.js';
 import { sampleKeys } from '../survey/redis-survey.js';
-import { Demand, type EntrySize, sizeOf } from './demand.js';
-import { Room, type RoomOptions } from './room.js';
+import { type Demand, type EntrySize, sizeOf } from './demand.js';
+import { type FitOptions, Room, type RoomOptions } from './room.js';
 import { keyEntryOf } from './whole-keys.js';
 
 /** The room is checked for so many entries at a time, or for so many bytes. */
@@ -17,6 +18,8 @@ interface ImportRoomOptions extends RoomOptions {
 
 /** Keeps an import from filling a cluster, and notices if the cluster evicts keys meanwhile. */
 export class ImportRoom {
+  /** The ids of the large collections that the import must skip, since the cluster has them as they are. */
+  unchanged: ReadonlySet<string> = new Set();
   readonly #first: Room;
   readonly #options: ImportRoomOptions;
   /** The room as it was last read, and all that has been admitted since. */
@@ -31,7 +34,7 @@ export class ImportRoom {
   private constructor(room: Room, options: ImportRoomOptions) {
     this.#first = room;
     this.#room = room;
-    this.#admitted = new Demand(room.topology);
+    this.#admitted = room.newDemand();
     this.#options = options;
   }
 
@@ -41,15 +44,19 @@ export class ImportRoom {
   }
 
   /** Throws `CliError` unless all entries of a file fit. */
-  async requireForFile(lines: AsyncIterable<EntryOrRejection>): Promise<void> {
-    const demand = new Demand(this.#first.topology);
-    for await (const line of lines) this.#add(demand, line);
-    await this.#first.require(demand, 'nothing is stored', this.#options);
+  async requireForFile(read: () => AsyncIterable<EntryOrRejection>): Promise<void> {
+    const demand = this.#first.newDemand();
+    for await (const line of read()) this.#add(demand, line);
+    await this.#requireForSource(demand, read);
   }
 
   /** Throws `CliError` unless the keys of a server fit, as a sample of them shows. */
-  async requireForServer(source: RedisSource, selection: Selection): Promise<void> {
-    const demand = new Demand(this.#first.topology);
+  async requireForServer(
+    source: RedisSource,
+    selection: Selection,
+    read: () => AsyncIterable<EntryOrRejection>,
+  ): Promise<void> {
+    const demand = this.#first.newDemand();
     const sizes: EntrySize[] = [];
     await sampleKeys(source, selection, {
       add: (line, elementCount) => {
@@ -61,7 +68,14 @@ export class ImportRoom {
         for (const size of sizes.splice(0)) demand.addSize(size, weight);
       },
     });
-    await this.#first.require(demand, 'nothing is stored', this.#options);
+    await this.#requireForSource(demand, read);
+  }
+
+  async #requireForSource(demand: Demand, read: () => AsyncIterable<EntryOrRejection>): Promise<void> {
+    const options: FitOptions = { ...this.#options, entries: () => keyEntriesOf(read()) };
+    const { unchanged, prepare } = await this.#first.require(demand, 'nothing is stored', options);
+    this.unchanged = unchanged;
+    await prepare();
   }
 
   /** Passes the lines on in batches, and throws `CliError` before one that does not fit. `flush` waits for the writes so far. */
@@ -96,16 +110,25 @@ export class ImportRoom {
     // The estimate counts keys that were only replaced, so the nodes are asked what is really left.
     await flush();
     this.#room = await Room.read(this.#options);
-    this.#admitted = new Demand(this.#room.topology);
+    this.#admitted = this.#room.newDemand();
     for (const line of batch) this.#add(this.#admitted, line);
-    await this.#room.require(this.#admitted, `the import has stopped before ${batch[0].place}`, this.#options);
+    const outcome = `the import has stopped before ${batch[0].place}`;
+    await (await this.#room.require(this.#admitted, outcome, this.#options)).prepare();
     return batch;
   }
 
   #add(demand: Demand, line: EntryOrRejection): void {
     if (!('entry' in line) || line.entry.kind === 'library') return;
     const { entry } = line;
-    if (entry.kind === 'counter') demand.addCounter(entry.name);
-    else if (entry.expiresAtMs === undefined || entry.expiresAtMs > this.#options.nowMs()) demand.add(entry);
+    if (entry.expiresAtMs !== undefined && entry.expiresAtMs <= this.#options.nowMs()) return;
+    if (entry.kind === 'counter') demand.addCounter(counterOfEntry(entry));
+    else if (entry.kind === 'key' || !this.unchanged.has(idOf(entry))) demand.add(entry);
+  }
+}
+
+async function* keyEntriesOf(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<KeyEntry, void, undefined> {
+  for await (const line of lines) {
+    const entry = keyEntryOf(line);
+    if (entry !== undefined) yield entry;
   }
 }

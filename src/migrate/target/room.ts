@@ -2,6 +2,8 @@ import type { ApplicationsReport, WireApplication } from '@memdb/protocol';
 import {
   type DatabaseReport,
   type DatabaseSummary,
+  isRestoring,
+  keyPrefixOf,
   type LimitReport,
   ownerOfDatabase,
   siblingsOf,
@@ -19,16 +21,38 @@ import type { SizeLimits } from '../../model/long-commands.js';
 import { cacheBytesWithin } from '../../model/planned-shares.js';
 import { readStatuses } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { bytesOfEntry } from '../entry.js';
-import type { KeyAddress } from '../key-address.js';
+import { describeKey, type KeyEntry } from '../entry.js';
+import { idOf, placeOf } from '../key-address.js';
 import { withRetries } from './attempt.js';
-import type { DatabaseDemand, Demand } from './demand.js';
+import { Demand, type LargeCollection, type StoreDemand } from './demand.js';
+import { type PresentData, readPresentData, removeLeftovers } from './present-data.js';
 import type { ReadOptions } from './read-key.js';
-import { openKeys } from './whole-keys.js';
+import { findUnchanged } from './unchanged-collections.js';
+import type { WriteOptions } from './write-options.js';
 
 export interface RoomOptions extends ReadOptions {
   readonly pause: (milliseconds: number) => Promise<void>;
 }
+
+export interface FitOptions extends Pick<WriteOptions, 'keepsExisting' | 'stagingPrefix'> {
+  /** The settings that are about to be set. */
+  readonly settings?: readonly WireSetting[];
+  /** Reads the source once more, if that is possible. */
+  readonly entries?: () => AsyncIterable<KeyEntry> | Iterable<KeyEntry>;
+}
+
+/** How a demand fits. */
+export interface Fit {
+  /** The ids of large collections that have no room to be built again, and that the cluster has as they are. */
+  readonly unchanged: ReadonlySet<string>;
+  /** Frees the room that an interrupted run has left taken. It must precede the writes. */
+  readonly prepare: () => Promise<void>;
+}
+
+export const FITS_AS_IT_IS: Fit = { unchanged: new Set(), prepare: async () => {} };
+
+/** By how much of its demand a store grows. The default is 1. */
+type NewShares = ReadonlyMap<StoreDemand, number>;
 
 /** The fields of a node's status that concern its room. Older releases lack some. */
 interface NodeRoom {
@@ -45,6 +69,8 @@ type ApplicationRoom = Pick<ApplicationsReport, 'all' | 'usedBytes'>;
 
 /** A node that evicts begins with that earlier. */
 const EVICTING_SHARE_MAX = 0.8;
+/** A full application holds a little more than its limit, and a restore must be able to bring that back. */
+const RESTORED_SHARE_MAX = 1.05;
 /** In this time the nodes notice that they hold too much, and begin to evict. */
 const EVICTION_DELAY_MS = 600;
 
@@ -91,33 +117,70 @@ export class Room {
     );
   }
 
+  /** An empty demand. With an application's own access key, all that is not for an atomic database is for its main store. */
+  newDemand(): Demand {
+    const { all } = this.#applications;
+    const prefixes = all.map(({ name }) => Buffer.from(keyPrefixOf(name)));
+    const ownerOf = (name: Uint8Array): string | undefined =>
+      all.find(
+        (_, at) => this.#isOwnKey || prefixes[at].compare(name, 0, Math.min(name.length, prefixes[at].length)) === 0,
+      )?.name;
+    return new Demand(this.topology, { ownerOf, prefixBytes: this.#isOwnKey ? prefixes[0].length : 0 });
+  }
+
   /** Whether the demand fits even if the cluster has none of its keys yet. */
   fits(demand: Demand): boolean {
     return this.#problem(demand, new Map(), []) === undefined;
   }
 
-  /** Throws `CliError`, whose message begins with `outcome`, unless the demand fits. `settings` are about to be set. */
-  async require(
-    demand: Demand,
-    outcome: string,
-    { keepsExisting, settings = [] }: { readonly keepsExisting: boolean; readonly settings?: readonly WireSetting[] },
-  ): Promise<void> {
-    const newShares = new Map<number, number>();
-    if (this.#problem(demand, newShares, settings) === undefined) return;
-    for (const [database, wanted] of demand.databases) {
-      const isReplaced = demand.replaced.has(database);
-      newShares.set(
-        database,
-        1 -
-          (isReplaced
-            ? this.liveBytesOf(database) / Math.max(1, wanted.liveBytes)
-            : await this.#presentShare(wanted, keepsExisting)),
+  /** Throws `CliError`, whose message begins with `outcome`, unless the demand fits. It changes nothing. */
+  async require(demand: Demand, outcome: string, options: FitOptions): Promise<Fit> {
+    const { settings = [], entries } = options;
+    if (this.#problem(demand, new Map(), settings) === undefined) return FITS_AS_IT_IS;
+    const reading = { ...this.#options, ...options, keyBytesMax: this.#keyBytesMax };
+    const present = new Map<StoreDemand, PresentData>();
+    for (const store of demand.stores)
+      present.set(
+        store,
+        demand.replaced.has(store.database)
+          ? { bytes: this.liveBytesOf(store.database), doubled: [], leftovers: [] }
+          : await readPresentData(store, reading),
       );
-    }
-    const problem = this.#problem(demand, newShares, settings);
-    if (problem === undefined) return;
-    const message = `${outcome}, because the data does not fit: ${problem}. Raise that limit, or make room. --skip-size-check writes the data anyway; the cluster may then evict keys, or refuse the writes of its clients`;
-    throw new CliError('does-not-fit', ExitCode.failed, message);
+    const problemWith = (doubling?: StoreDemand, doubledBytes = 0): string | undefined => {
+      const shares = [...present].map(([store, { bytes }]) => {
+        const freed = bytes - (store === doubling ? doubledBytes : 0);
+        return [store, 1 - freed / Math.max(1, store.liveBytes)] as const;
+      });
+      return this.#problem(demand, new Map(shares), settings);
+    };
+    const refuse = (problem: string, remedy: string): never => {
+      const message = `${outcome}, because the data does not fit: ${problem}. Raise that limit, or ${remedy}. --skip-size-check writes the data anyway; the cluster may then evict keys, or refuse the writes of its clients`;
+      throw new CliError('does-not-fit', ExitCode.failed, message);
+    };
+    const problem = problemWith();
+    if (problem !== undefined) refuse(problem, 'make room');
+    // Large collections are built one at a time.
+    const tooLarge = new Map<LargeCollection, string>();
+    for (const [store, { doubled }] of present)
+      for (const large of [...doubled].sort((one, other) => other.liveBytes - one.liveBytes)) {
+        const atPeak = problemWith(store, large.liveBytes);
+        if (atPeak === undefined) break;
+        tooLarge.set(large, atPeak);
+      }
+    const unchanged =
+      tooLarge.size > 0 && entries ? await findUnchanged([...tooLarge.keys()], entries(), reading) : new Set<string>();
+    for (const [large, atPeak] of tooLarge)
+      if (!unchanged.has(idOf(large)))
+        refuse(
+          `${atPeak}, while the collection at the ${describeKey(placeOf(large).name)} is built beside the one that it replaces`,
+          'delete that key first',
+        );
+    const leftovers = [...present.values()].flatMap((data) => data.leftovers);
+    const prepare = async (): Promise<void> => {
+      await removeLeftovers(leftovers, reading);
+      if (leftovers.length > 0) await this.#options.pause(EVICTION_DELAY_MS);
+    };
+    return { unchanged, prepare };
   }
 
   /**
@@ -172,19 +235,8 @@ export class Room {
     return this.#databases.get(database)?.memoryBytes ?? 0;
   }
 
-  /** The share of the demand that the cluster holds already, as after an interrupted run. */
-  async #presentShare({ samples }: DatabaseDemand, keepsExisting: boolean): Promise<number> {
-    const storedBytes = new Map<KeyAddress, number>();
-    const readable = new Set(samples.filter(({ key }) => key.length > 0 && key.length <= this.#keyBytesMax));
-    for await (const [sample, stored] of openKeys(this.#options, readable)) {
-      if (stored === undefined || stored instanceof Error) continue;
-      storedBytes.set(
-        sample,
-        stored.kind === 'key' && !keepsExisting ? bytesOfEntry(stored) : Number.POSITIVE_INFINITY,
-      );
-    }
-    const shares = samples.map((sample) => Math.min(1, (storedBytes.get(sample) ?? 0) / Math.max(1, sample.bytes)));
-    return shares.reduce((sum, share) => sum + share, 0) / Math.max(1, shares.length);
+  get #isOwnKey(): boolean {
+    return this.#nodes.some(({ ownApplication }) => ownApplication !== undefined);
   }
 
   get #applications(): ApplicationRoom {
@@ -193,25 +245,16 @@ export class Room {
     );
   }
 
-  #problemOfApplication(
-    application: WireApplication,
-    demand: Demand,
-    newShares: ReadonlyMap<number, number>,
-  ): string | undefined {
+  #problemOfApplication(application: WireApplication, demand: Demand, newShares: NewShares): string | undefined {
     const { name, eviction, limitBytes } = application;
-    // With the application's own access key, all that is not for an atomic database is for its main store.
-    const isOwnKey = this.#nodes.some(({ ownApplication }) => ownApplication !== undefined);
-    const own = [...demand.databases].filter(([database]) =>
-      database === 0 ? isOwnKey : ownerOfDatabase([application], database),
-    );
-    let growth = 0;
-    for (const [database, { liveBytes, memoryBytes }] of own)
-      growth +=
-        (database === 0 ? memoryBytes.reduce((sum, bytes) => sum + bytes, 0) : liveBytes) *
-        (newShares.get(database) ?? 1);
+    const own = demand.stores.filter((one) => one.application === name || ownerOfDatabase([application], one.database));
+    const growth = own.reduce((sum, store) => sum + store.liveBytes * (newShares.get(store) ?? 1), 0);
     const needed = Math.round(this.#applications.usedBytes[name] + growth);
-    const isBound = eviction !== 'noeviction' || own.some(([database]) => !demand.replaced.has(database));
-    if (!isBound || growth <= 0 || needed <= limitBytes) return undefined;
+    // The nodes hold only an application's own key to its limit, and not behind a marker.
+    const isHeld = this.#isOwnKey && own.some(({ database }) => !demand.replaced.has(database));
+    const shareMax = isHeld || eviction !== 'noeviction' ? 1 : RESTORED_SHARE_MAX;
+    if (growth <= 0 || needed <= shareMax * limitBytes || (!this.#isOwnKey && isRestoring(application)))
+      return undefined;
     return `the application ${name} would hold about ${showBytes(needed)}, and its limit is ${showBytes(limitBytes)}`;
   }
 
@@ -219,17 +262,14 @@ export class Room {
     return Math.min(...this.#nodes.map(({ sizeLimits }) => sizeLimits?.keyBytes ?? Number.POSITIVE_INFINITY));
   }
 
-  /** Names the first limit that the demand exceeds. `newShares` says by database how much of it is new; all, by default. */
-  #problem(
-    demand: Demand,
-    newShares: ReadonlyMap<number, number>,
-    settings: readonly WireSetting[],
-  ): string | undefined {
+  /** Names the first limit that the demand exceeds. */
+  #problem(demand: Demand, newShares: NewShares, settings: readonly WireSetting[]): string | undefined {
     const staying = this.topology.settings.filter(({ name }) => !settings.some((one) => one.name === name));
     const limits = databaseLimitsOf([...staying, ...settings]);
-    for (const [database, { liveBytes }] of demand.databases) {
+    for (const store of demand.stores) {
+      const { database, liveBytes } = store;
       const limit = limits.get(database) ?? NO_DATABASE_LIMIT;
-      const growth = liveBytes * (newShares.get(database) ?? 1);
+      const growth = liveBytes * (newShares.get(store) ?? 1);
       const needed = this.liveBytesOf(database) + growth;
       // Behind its marker, a database that evicts nothing may outgrow its limit, and loses nothing.
       const isBound = demand.replaced.has(database) ? evicts(limit) : growth > 0;
@@ -245,7 +285,7 @@ export class Room {
   #problemOf(
     node: NodeRoom,
     demand: Demand,
-    newShares: ReadonlyMap<number, number>,
+    newShares: NewShares,
     databaseLimits: ReadonlyMap<number, DatabaseLimit>,
   ): string | undefined {
     const { number, limits = [], databases = [] } = node;
@@ -256,8 +296,9 @@ export class Room {
       owners.reduce((sum, owner, at) => (owner === number ? sum + byPartition[Math.floor(at / replicas)] : sum), 0);
     const isCache = (database: number): boolean => evicts(databaseLimits.get(database) ?? NO_DATABASE_LIMIT);
     const growth = { bytes: 0, keys: 0, ofCaches: 0, ofOthers: 0 };
-    for (const [database, { memoryBytes, keys, liveBytes }] of demand.databases) {
-      const [share, held] = [newShares.get(database) ?? 1, heldOf(memoryBytes)];
+    for (const store of demand.stores) {
+      const { database, memoryBytes, keys, liveBytes } = store;
+      const [share, held] = [newShares.get(store) ?? 1, heldOf(memoryBytes)];
       growth.bytes += share * held;
       growth.keys += share * heldOf(keys);
       if (!isCache(database)) growth.ofOthers += share * held;

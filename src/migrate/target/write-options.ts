@@ -18,6 +18,8 @@ export interface WriteOptions extends ReadOptions {
   readonly isSerial?: boolean;
   /** If true, keys that already exist in the cluster are not overwritten. */
   readonly keepsExisting: boolean;
+  /** The ids of collections that the cluster has as they are. They count as written. */
+  readonly unchanged?: ReadonlySet<string>;
   /** Called for each key that stays because the cluster has it. */
   readonly onKept?: (address: KeyAddress) => void;
   /** Puts staging keys into the database of their collection, behind this prefix. Default: database 0, or the atomic one. */

@@ -27,7 +27,7 @@ async function read(
     const rows: string[] = [];
     const readers = {
       csv: () => readCsv(text, now, 'file'),
-      json: () => readJsonLines(text, now),
+      json: () => readJsonLines(text, { nowMs: now }),
       any: () => readFile(pieces(bytes, length), { path: 'file', encoding, nowMs: now }),
     };
     for await (const line of readers[form]()) rows.push(show(line));
@@ -165,7 +165,7 @@ test('export and import round-trip every byte', async (t) => {
   ] as const;
   const text = entries.map((entry) => JSON.stringify(entryToJson(entry))).join('\n');
   const read: unknown[] = [];
-  for await (const line of readJsonLines(readText(pieces(Buffer.from(text), 5), undefined, 'x'), now)) {
+  for await (const line of readJsonLines(readText(pieces(Buffer.from(text), 5), undefined, 'x'), { nowMs: now })) {
     read.push('entry' in line ? line.entry : line);
   }
   t.deepEqual(read, [...entries]);

@@ -1,36 +1,30 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
-import { setCounter } from '../../../src/migrate/target/set-counter.js';
+import { setSum } from '../../../src/migrate/target/set-counter.js';
 
-/** A cluster with one counter and an add in flight from an earlier run. The next add decides that one first. */
-function clusterWith(value: bigint, inFlight: bigint) {
-  const cluster = { value, underWay: inFlight };
+/** A cluster with one counter, and a serial add in flight from an earlier run. The next serial add decides that one first. */
+function clusterWith(held: { value: bigint; serial: bigint }, inFlight: bigint) {
+  const sum = { ...held };
+  let underWay = inFlight;
   const counter = () => ({
-    parts: async () => [{ value: cluster.value }],
-    add: async (amount: bigint) => {
-      cluster.value += cluster.underWay + amount;
-      cluster.underWay = 0n;
-      return cluster.value;
+    parts: async () => [{ value: sum.value }],
+    add: async (amount: bigint, { consistency }: { consistency: string }) => {
+      const serial = consistency === 'serial' ? underWay + amount : undefined;
+      sum.value += serial ?? amount;
+      sum.serial += serial ?? 0n;
+      if (serial !== undefined) underWay = 0n;
     },
   });
-  return { cluster, client: { counter } as unknown as Client };
+  return { sum, options: { client: { counter } as unknown as Client, timeoutMs: 1000 } };
 }
 
-const name = Buffer.from('hits');
-
-test('setting a counter does not count an addition from an interrupted earlier attempt twice', async (t) => {
-  const { client, cluster } = clusterWith(0n, 42n);
-  t.is(await setCounter(client, name, 42n, false, 1000), 'same');
-  t.is(cluster.value, 42n);
-});
-
-test('setCounter reaches the target from any value, or keeps an existing value if asked to', async (t) => {
-  for (const held of [0n, 7n, -7n, 100n]) {
-    const { client, cluster } = clusterWith(held, 3n);
-    t.is(await setCounter(client, name, 42n, false, 1000), 'written');
-    t.is(cluster.value, 42n);
-  }
-  const { client, cluster } = clusterWith(0n, 42n);
-  t.is(await setCounter(client, name, 50n, true, 1000), 'kept');
-  t.is(cluster.value, 42n);
+test('a sum is reached from any other, and an add of an interrupted run does not count twice', async (t) => {
+  for (const value of [0n, 7n, -7n, 100n])
+    for (const inFlight of [0n, 42n])
+      for (const serial of [undefined, 5n, 42n]) {
+        const held = { value, serial: value === 7n ? 3n : 0n };
+        const { sum, options } = clusterWith(held, inFlight);
+        await setSum(options, Buffer.from('hits'), 0, held, { value: 42n, serial });
+        t.deepEqual(sum, { value: 42n, serial: serial ?? held.serial + 42n - value });
+      }
 });

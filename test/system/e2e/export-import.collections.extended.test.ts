@@ -1,4 +1,5 @@
 import test from 'ava';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { freePorts } from './free-ports.js';
 import { linesOf, startNode } from './node-with-cli.js';
 import { hasRedis, startRedis } from './redis-process.js';
@@ -23,7 +24,7 @@ test('collections and atomic databases travel from Redis into a cluster, and on 
   await redis.expire('large hash', 3600);
   t.like(await run(['import', '--from', `redis://127.0.0.1:${port}`]), { code: 0, stdout: '5 keys stored\n' });
 
-  const exported = (await run(['export'])).stdout;
+  const exported = withoutOrigin((await run(['export'])).stdout);
   const documents = linesOf(exported).map((line) => JSON.parse(line));
   const of = (wanted: string) => documents.filter(({ key }) => key === wanted).map(({ key: _, ...rest }) => rest);
   t.deepEqual(of('hash'), [{ type: 'hash', elementsBase64: [['/w==', '']] }]);
@@ -40,7 +41,10 @@ test('collections and atomic databases travel from Redis into a cluster, and on 
 
   const renamed = exported.replaceAll('{"key":"', '{"key":"copy:');
   t.like(await run(['import', '-'], renamed), { code: 0, stdout: '5 keys stored\n' });
-  t.deepEqual(linesOf((await run(['export', '--prefix', 'copy:'])).stdout).sort(), linesOf(renamed).sort());
+  t.deepEqual(
+    linesOf(withoutOrigin((await run(['export', '--prefix', 'copy:'])).stdout)).sort(),
+    linesOf(renamed).sort(),
+  );
 
   await redis.flushdb();
   await redis.set('lock', 'held', 'EX', 3600);
@@ -49,14 +53,15 @@ test('collections and atomic databases travel from Redis into a cluster, and on 
   await redis.xadd('empty', 'MAXLEN', 0, '7-7', 'a', 'b');
   const fromRedis = await run(['import', '--from', `redis://127.0.0.1:${port}`, '--database', '16']);
   t.like(fromRedis, { code: 0, stdout: '3 keys stored\n' });
-  const linesOfDatabase = async (number: number) => linesOf((await run(['export', '--database', `${number}`])).stdout);
+  const linesOfDatabase = async (number: number) =>
+    linesOf(withoutOrigin((await run(['export', '--database', `${number}`])).stdout));
   const atomic = await linesOfDatabase(16);
   const [empty, first, last, lock] = atomic.toSorted().map((line) => JSON.parse(line));
   t.deepEqual(empty, { database: 16, key: 'empty', type: 'stream', elements: [], lastId: '7-7' });
   t.deepEqual([first.elements.length, last.elements, last.lastId], [2000, [['1-2000', 'job', '2000']], '1-2001']);
   t.true(lock.value === 'held' && Date.parse(lock.expiresAt) > Date.now());
 
-  const all = (await run(['export'])).stdout;
+  const all = withoutOrigin((await run(['export'])).stdout);
   t.deepEqual(
     linesOf(all).filter((line) => line.startsWith('{"database"')),
     atomic,

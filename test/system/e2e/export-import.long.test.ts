@@ -6,6 +6,7 @@ import fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { entryToJson } from '../../../src/migrate/files/json-lines.js';
 import { readFile } from '../../../src/migrate/files/read-file.js';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { runMemDb } from './memdb-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
 
@@ -46,7 +47,7 @@ test('arbitrary data survives an export and import unchanged, in every format', 
     return `${ended.stdout}`;
   };
   const linesOf = (text: string): Line[] =>
-    text
+    withoutOrigin(text)
       .split('\n')
       .slice(0, -1)
       .sort()
@@ -78,7 +79,9 @@ test('arbitrary data survives an export and import unchanged, in every format', 
     for await (const line of readFile(Readable.from([Buffer.from(file)]), options)) {
       read.push(`${JSON.stringify('entry' in line ? entryToJson(line.entry) : line)}\n`);
     }
-    t.deepEqual(linesOf(read.join('')), lines);
+    // CSV does not tell the kinds of adds.
+    const expected = file.startsWith('{') ? lines : lines.map(({ serial: _, plain: __, ...rest }) => rest);
+    t.deepEqual(linesOf(read.join('')), expected);
   }
 
   await run(to, ['import', '-'], exported);

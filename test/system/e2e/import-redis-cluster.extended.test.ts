@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import test from 'ava';
 import { Cluster, type Redis } from 'ioredis';
 import type { EntryOrRejection } from '../../../src/migrate/entry.js';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';
@@ -46,7 +47,9 @@ test('import reads all masters of a Redis Cluster, and fails rather than import 
   const importFrom = (path = '') =>
     runMemDb(t, ['import', '--from', `redis://127.0.0.1:${port}${path}`, '--if-absent'], options);
   t.like(await importFrom(), { code: 0, stdout: Buffer.from(`${KEYS} keys stored\n`) });
-  const exported = `${(await runMemDb(t, ['export'], options)).stdout}`.trimEnd().split('\n');
+  const exported = withoutOrigin((await runMemDb(t, ['export'], options)).stdout)
+    .trimEnd()
+    .split('\n');
   t.deepEqual(exported.sort(), names.map((name) => JSON.stringify({ key: name, value: name })).sort());
   t.regex((await importFrom('/1')).stderr, /SELECT is not allowed in cluster mode/);
 

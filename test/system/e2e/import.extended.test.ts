@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
 import { prefixOfDatabase } from '../../../src/redis/commands/core/database-prefix.js';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
 import { hasRedis, startRedis } from './redis-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
 
 /** A counter that was never added to is still exported if it is named. */
-const nobody = '{"counter":"nobody","value":"0"}';
+const nobody = '{"counter":"nobody","value":"0","serial":null}';
 
 test('importing a file twice is idempotent, and the export matches the file', async (t) => {
   const node = await prepare(t);
@@ -29,11 +30,14 @@ test('importing a file twice is idempotent, and the export matches the file', as
     t.is(code, 1);
   }
   t.is(`${(await runMemDb(t, ['counter', 'get', 'hits'], options)).stdout}`, '42\n');
-  const exported = `${(await runMemDb(t, ['export'], options)).stdout}`.trimEnd().split('\n');
-  const hits = '{"counter":"hits","value":"42"}';
+  const exported = withoutOrigin((await runMemDb(t, ['export'], options)).stdout)
+    .trimEnd()
+    .split('\n');
+  const hits = '{"counter":"hits","value":"42","plain":null}';
   t.deepEqual(exported.filter((line) => !line.includes('session')).sort(), [...lines, bytes, hits].sort());
-  const [counted] =
-    `${(await runMemDb(t, ['export', '--counter', 'hits', '--prefix', 'session'], options)).stdout}`.split('\n');
+  const [counted] = withoutOrigin(
+    (await runMemDb(t, ['export', '--counter', 'hits', '--prefix', 'session'], options)).stdout,
+  ).split('\n');
   t.is(counted, hits);
   const session = JSON.parse(exported.find((line) => line.includes('session')) ?? '{}') as { expiresAt: string };
   // The cluster is sent a TTL, so the transit time shifts the expiry slightly.
@@ -62,11 +66,16 @@ test('an export includes all counters, and importing it into another cluster rep
   const exportOf = async ({ directory, url }: SingleNode, words: readonly string[] = []): Promise<string[]> => {
     const { stdout, stderr } = await runMemDb(t, ['export', ...words], { directory, environment: { MEMDB_URL: url } });
     t.is(stderr, '');
-    return `${stdout}`.trimEnd().split('\n').sort();
+    return withoutOrigin(stdout).trimEnd().split('\n').sort();
   };
   const exported = await exportOf(from);
-  const others = ['{"counter":"tickets","value":"4611686018427387904"}', '{"counterBase64":"AP8=","value":"-1"}'];
-  const pages = names.map((name, index) => JSON.stringify({ counter: name, value: `${index === 0 ? -5 : index + 1}` }));
+  const others = [
+    '{"counter":"tickets","value":"4611686018427387904","plain":null}',
+    '{"counterBase64":"AP8=","value":"-1","serial":null}',
+  ];
+  const pages = names.map((name, index) =>
+    JSON.stringify({ counter: name, value: `${index === 0 ? -5 : index + 1}`, serial: index === 0 ? '-6' : null }),
+  );
   const key = '{"key":"page:0","value":"a key is something else"}';
   t.deepEqual(exported, [...pages, ...others, key].sort());
   t.deepEqual(await exportOf(from, ['--prefix', 'page:']), [...pages, key].sort());
@@ -106,7 +115,7 @@ test('the keys of a running Redis are imported with their expiry', async (t) => 
   };
   const leftMs = Date.parse(got.expiresAt) - Date.now();
   t.true(leftMs > 3_000_000 && leftMs <= 3_600_000, got.expiresAt);
-  const exported = `${(await runMemDb(t, ['export'], options)).stdout}`;
+  const exported = withoutOrigin((await runMemDb(t, ['export'], options)).stdout);
   t.is(exported.trimEnd().split('\n').length, 2503);
   t.true(exported.includes('{"keyBase64":"AP8=","valueBase64":"/g=="}'));
   const refused = await runMemDb(t, from, { ...options, environment: { MEMDB_URL: node.url } });

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
 import { KeyCommands } from '../../../src/migrate/target/key-commands.js';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { linesOf, startNode } from './node-with-cli.js';
 
 test('import stores no collection that lacks a part, and the last line of a key wins whatever its type', async (t) => {
@@ -22,7 +23,7 @@ test('import stores no collection that lacks a part, and the last line of a key 
   const { code, stdout, stderr } = await run(['import', '-'], lines.join('\n'));
   t.deepEqual([code, stdout], [1, '5 keys stored; 1 had expired; 3 refused\n']);
   t.regex(stderr, /line 2: the list "cut" is not stored: its part 2 is missing/);
-  t.deepEqual(linesOf((await run(['export'])).stdout).sort(), [lines[0], lines[4], lines[6]]);
+  t.deepEqual(linesOf(withoutOrigin((await run(['export'])).stdout)).sort(), [lines[0], lines[4], lines[6]]);
 });
 
 test('pages are no damage, and a collection that has lost one is named by salvage and left out by restore', async (t) => {

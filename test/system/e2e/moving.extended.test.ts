@@ -4,6 +4,7 @@ import { connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { DEFAULT_LIMITS } from '../../../src/cli/commands/import-dry-run.js';
 import { readSizeLimits } from '../../../src/migrate/target/size-limits.js';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { fileOfValue } from '../../rdb/samples.js';
 import { LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';
@@ -63,7 +64,7 @@ test('a dry run names what would not work, and an import into an older cluster n
     '{"key":"h","type":"hash","elements":[["a","1","2100-01-01T00:00:00Z"],["gone","2","2001-01-01T00:00:00Z"]]}';
   writeFileSync(join(node.directory, 'h.jsonl'), line);
   t.regex(`${(await run('import', 'h.jsonl')).stdout}`, /^1 key stored; 1 expiry of a hash field left out, since/);
-  t.is(`${(await run('export')).stdout}`, '{"key":"h","type":"hash","elements":[["a","1"]]}\n');
+  t.is(withoutOrigin((await run('export')).stdout), '{"key":"h","type":"hash","elements":[["a","1"]]}\n');
   const imported = await run(...from);
   t.regex(
     `${imported.stdout}`,

@@ -5,6 +5,7 @@ import { GetObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-s
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import test from 'ava';
 import { Redis } from 'ioredis';
+import { withoutOrigin } from '../../harness/support/export-text.js';
 import { lacksPrograms } from '../../harness/support/optional-programs.js';
 import { startDev, stopDev } from './dev-process.js';
 import { freePorts } from './free-ports.js';
@@ -50,7 +51,10 @@ test('a lost cluster comes back from a damaged bucket into one of another size, 
     const url = await run('redis-url');
     const programs = DATABASES.map((db) => new Redis(url, { db, enableReadyCheck: false }).on('error', () => {}));
     for (const program of programs) t.teardown(() => program.disconnect());
-    const contents = async (): Promise<string[]> => (await run('export')).split('\n').sort();
+    const contents = async (): Promise<string[]> =>
+      withoutOrigin(await run('export'))
+        .split('\n')
+        .sort();
     return { here, dev, run, programs, contents };
   };
 

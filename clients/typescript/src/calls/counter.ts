@@ -4,11 +4,14 @@ import {
   decodeBoundedAddReply,
   decodeCounterParts,
   decodeCounterValue,
+  decodeSerialAnswer,
   encodeCounterAdd,
   encodeCounterGet,
+  encodeSerialRead,
   type MemDbError,
   Namespace,
   Opcode,
+  type SerialState,
   withLifetime,
 } from '@memdb/protocol';
 import type {
@@ -174,6 +177,19 @@ export class Counter<Sum extends bigint | undefined = bigint | undefined> {
   }
 
   /**
+   * For tools: the Paxos state of the counter's serial adds at one of its replicas, which count from 0. The next one stands in
+   * for a replica that does not answer. The state need not be decided.
+   */
+  async replicaState(replica: number, options?: OperationOptions): Promise<SerialState | undefined> {
+    const name = { namespace: Namespace.counter, key: this.#checkedName() };
+    const target = { kind: 'owners', name, skip: replica } as const;
+    return this.#calls.prepared(
+      { opcode: Opcode.serialRead, body: encodeSerialRead(name), target, read: readState },
+      options,
+    );
+  }
+
+  /**
    * Removes every add that was acknowledged before, at quorum or by a replica that can be reached. It needs a majority. The name
    * can be used again at once. After an error with outcome `unknown`, some adds may be removed; call it again.
    */
@@ -221,4 +237,9 @@ function readParts(_bytes: Uint8Array, view: DataView, start: number, end: numbe
 
 function readValue(_bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
   return decodeCounterValue(view, start, end);
+}
+
+function readState(bytes: Uint8Array, view: DataView, start: number, end: number): SerialState | undefined {
+  const answer = decodeSerialAnswer(bytes, view, start, end, true);
+  return answer.kind === 'state' ? answer.state : undefined;
 }

@@ -14,7 +14,7 @@ export class RestoredCollections {
 
   #run([name, key, ...given]: readonly string[]): string {
     const { contents } = this;
-    if (name === 'memdb.root') return `*5\r\n$${key.length}\r\n${key}\r\n${':0\r\n'.repeat(4)}`;
+    if (name === 'memdb.root') return `*5\r\n$${key.length}\r\n${key}\r\n${':1\r\n'.repeat(4)}`;
     if (name === 'memdb.adopt') {
       contents.set(key, contents.get(given[0]) ?? []);
       return `:${Adoption.done}\r\n`;
@@ -23,7 +23,7 @@ export class RestoredCollections {
     else if (/^(rpush|hset|zadd)$/.test(name)) {
       const words = given.map((word, at) => shortened(name === 'zadd' ? given[at ^ 1] : word));
       contents.set(key, [...(contents.get(key) ?? []), ...words]);
-    } else if (!/^(exists|sismember|pexpire|pexpireat)$/.test(name)) throw new Error(`a restore sends ${name}`);
+    } else if (!/^(pexpiretime|sismember|pexpire|pexpireat)$/.test(name)) throw new Error(`a restore sends ${name}`);
     return ':1\r\n';
   }
 }

@@ -1,0 +1,4 @@
+/** The text of an export without the member that names its cluster. */
+export function withoutOrigin(text: string | Uint8Array): string {
+  return `${Buffer.from(text)}`.replace(/,"origin:[\w-]*:\d+":null/, '');
+}
