@@ -46,9 +46,10 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     for (Batch.Item item : items) {
       Place place = placeOf(item, routes.hashOf(item.key, false));
       int bytes = ITEM_FIXED_BYTES + item.key.length + (isWrite() ? item.value.length : 0);
-      boolean isUsual = !place.isInDoubt && place.passed == Place.Passed.NO && place.line.lastInDoubt == null;
+      boolean isUsual =
+          !place.isInDoubt && !place.isSealed && place.passed == Place.Passed.NO && place.line.lastInDoubt == null;
       Link chosen = isUsual && bytes <= ITEMS_BYTES_MAX ? routes.pick(place.line.hash, skip()) : null;
-      Link to = chosen == null ? null : operations.order.admit(place, chosen);
+      Link to = chosen == null ? null : operations.order.admit(place, chosen, false);
       if (to == null) {
         // The frames so far may have an earlier call on this key.
         if (!place.isFirst() && place.earlier.link != null) groups.forEach(this::send);

@@ -68,12 +68,21 @@ final class CallOrder {
     return place;
   }
 
-  /** The connection on which a call may leave now, or null if it must wait. Alone it would take {@code chosen}. */
-  Link admit(Place call, Link chosen) {
+  /**
+   * The connection on which a call may leave now, or null if it must wait. Alone it would take {@code chosen}. One that
+   * {@code isHurried} follows calls of any kind, at the price that those are not repeated.
+   */
+  Link admit(Place call, Link chosen, boolean isHurried) {
     if (call.line.isDisturbed) return null;
-    if (call.earlier == null) return chosen;
-    if (!call.mayFollow(call.earlier)) return null;
-    Link link = call.earlier.link;
+    Place ahead = call.earlier;
+    if (ahead == null) return chosen;
+    Link link = ahead.link;
+    // Nothing new follows a repeat.
+    if (link == null || (ahead.isInDoubt && !call.isInDoubt)) return null;
+    if (!call.mayFollow(ahead)) {
+      if (!isHurried || link != chosen) return null;
+      for (Place place = ahead; place != null && !place.isSealed; place = place.earlier) place.isSealed = true;
+    }
     // A write that followed would keep a busy key at the former node for ever.
     return link == chosen || (call.kind == Place.Kind.READ && link.isReady() && !link.isAvoided()) ? link : null;
   }
@@ -118,9 +127,13 @@ final class CallOrder {
     return null;
   }
 
-  /** The sequence of the latest serial write that has left behind this call; 0 if none has. */
-  long followedUpTo(Place call) {
-    return call.line != null && call.line.lastSerialNumber > call.number ? call.line.lastSerialSequence : 0;
+  /**
+   * The sequence of the latest serial write that has left behind this call. Without one, a follower names its
+   * {@code own}, so that a node which forwards it leaves the repeats to this client. Otherwise it is 0.
+   */
+  long followedUpTo(Place call, long own) {
+    if (call.line != null && call.line.lastSerialNumber > call.number) return call.line.lastSerialSequence;
+    return call.kind == Place.Kind.SERIAL && !call.isFirst() ? own : 0;
   }
 
   /** Takes a call out of its line. */

@@ -100,8 +100,8 @@ final class Dispatcher {
     for (Operation<?> operation : avoided.awaited()) {
       if (operation.isRetired || !hasOtherNode(operation) || Retry.isTooLate(operation, engine.loop.nowMs())) continue;
       if (operation.caller != null) operation.caller.onNodeLeft();
-      else if (!operation.isRepeatable()) operation.places().forEach(operations.order::strand);
-      else if (!avoided.isSilent || !operation.isMerelySlow()) sent.add(operation);
+      else if (operation.isPlainAdd()) operation.places().forEach(operations.order::strand);
+      else if (operation.isRepeatable() && !(avoided.isSilent && operation.isMerelySlow())) sent.add(operation);
     }
     for (Operation<?> operation : sent) {
       if (avoided.isSilent && operation.leftLink == null) operation.leftLink = avoided;
@@ -152,6 +152,9 @@ final class Dispatcher {
     if (code == ErrorCode.UNAVAILABLE) link.isUnavailable = true;
     if (code == ErrorCode.SHUTTING_DOWN) link.drain();
     if (code == ErrorCode.WRONG_EPOCH || code == ErrorCode.NOT_REPLICA) engine.connections.refresh(link);
+    if (code == ErrorCode.CONNECTION_LOST && error.outcome() == Outcome.UNKNOWN && operation.caller != null) {
+      operation.caller.stays++;
+    }
     boolean isBounded = operation.window != 0 && Retry.mayRepeat(operation, error);
     if (isBounded && error.outcome() == Outcome.UNKNOWN) operations.giveUp(operation);
     // Another repeat, or a node's restart, has raised the clocks. The reply has shown how far.

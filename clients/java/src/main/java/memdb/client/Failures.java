@@ -65,6 +65,15 @@ final class Failures {
     return at(null, ErrorCode.TIMEOUT, what + NO_EFFECT, null);
   }
 
+  /** Of a call that is not sent again, since it might pass a later write. {@code last} may be null. */
+  static MemDbException followed(MemDbException last) {
+    String what = " It was not sent again, since a later write to its key had followed it.";
+    ErrorCode code = last == null ? ErrorCode.UNAVAILABLE : last.code();
+    String why = last == null ? "Its node was lost." : withoutOutcome(last);
+    String node = last == null ? null : last.node().orElse(null);
+    return new MemDbException(code, why + what, Outcome.NOT_APPLIED, false, node, null);
+  }
+
   /** The failure of a repeat says nothing about the attempts before it. */
   static MemDbException repeatFailed(MemDbException error) {
     if (error.outcome() == Outcome.UNKNOWN) return error;

@@ -45,7 +45,7 @@ final class Operations {
       park(operation);
       return;
     }
-    Link link = place == null ? chosen : order.admit(place, chosen);
+    Link link = place == null ? chosen : order.admit(place, chosen, operation.isHurried());
     if (link != null) {
       if (place != null) order.depart(place, link, operation.caller == null ? 0 : operation.caller.sequence);
       sendOrQueue(operation, link);

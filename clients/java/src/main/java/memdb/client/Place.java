@@ -28,6 +28,8 @@ final class Place {
   boolean isInDoubt;
   /** Whether it cannot be repeated, and its node has gone silent. */
   boolean isStranded;
+  /** Whether a write that could not wait has followed it, so that it must never be sent again. */
+  boolean isSealed;
   /** Whether it has left in the frame of a batch. */
   boolean isInFrame;
   Passed passed = Passed.NO;
@@ -57,7 +59,7 @@ final class Place {
 
   /** Whether the answer to a read has come before the end of an earlier write, which may yet be repeated. */
   boolean isEarly() {
-    return kind == Kind.READ && earlier != null && line.first.kind != Kind.READ;
+    return kind == Kind.READ && !isSealed && earlier != null && (line.first.kind != Kind.READ || line.first.isSealed);
   }
 
   /** Whether a call need not wait, since it would wait for a stranded one. */
@@ -68,10 +70,9 @@ final class Place {
   /**
    * Whether this call may go behind another on its connection. A write cannot follow a read, which would see it if it
    * were repeated. It cannot follow a write of the other kind, since a repeat could not be kept from passing it. Nor
-   * can it follow a batch, whose reply may tell only later that the key was given up. Nothing new follows a repeat.
+   * can it follow a batch, whose reply may tell only later that the key was given up.
    */
   boolean mayFollow(Place ahead) {
-    if (ahead.link == null || (ahead.isInDoubt && !isInDoubt)) return false;
     return kind == Kind.READ || (kind == ahead.kind && kind != Kind.ALONE && !ahead.isInFrame);
   }
 }

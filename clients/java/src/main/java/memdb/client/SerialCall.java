@@ -27,6 +27,8 @@ final class SerialCall<T> extends Call<T> {
   Place place;
   /** The sequence number of its id. */
   long sequence;
+  /** How often a node has lost the replica that it forwarded an attempt to. The next attempt goes to the same node. */
+  int stays;
   private final SerialRequest<T> request;
   private final long timeoutMs;
   private final Loop.Timer pause;
@@ -145,7 +147,8 @@ final class SerialCall<T> extends Call<T> {
   private void sendCopy() {
     Copy copy = new Copy();
     if (!copy.isHedge && place != null) engine.dispatcher.operations.order.comeBack(place);
-    SingleOperation<?> operation = new SingleOperation<>(engine, sent.copy(id, isRepeated, copies++), timeoutMs, copy);
+    Request<Answer<T>> attempt = sent.copy(id, isRepeated, copies++ - stays);
+    SingleOperation<?> operation = new SingleOperation<>(engine, attempt, timeoutMs, copy);
     operation.caller = this;
     if (!isRepeated) operation.lastError = staleness;
     operation.role = copy.isHedge ? Operation.Role.HEDGE : Operation.Role.MAIN;

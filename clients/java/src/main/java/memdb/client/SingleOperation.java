@@ -32,10 +32,16 @@ final class SingleOperation<T> extends Operation<T> {
     hash = routes.hashOf(target.name(), target.isCounter());
     if (kind == Request.Kind.SERIAL && !target.isCounter()) operations.sharedReads.noteSerialWrite(hash);
     if (role == Role.MAIN && !isUrgent) enter(target);
+    Place inLine = caller == null ? place : caller.place;
+    // Nor may a sealed write count as overwritten, since a read may have missed it.
+    if (inLine != null && inLine.isSealed) {
+      operations.fail(this, Failures.followed(lastError));
+      return;
+    }
     if (place != null && lastError != null && endIfFollowed()) return;
     // A hedge has no place of its own, but must not pass the later writes either.
     if (caller != null && caller.place != null && routes.takesTerms) {
-      terms = new Terms(Terms.NONE, 0, Terms.NONE, operations.order.followedUpTo(caller.place));
+      terms = new Terms(Terms.NONE, 0, Terms.NONE, operations.order.followedUpTo(caller.place, caller.sequence));
     }
     Link usual = routes.pick(hash, target.skip() + skip());
     Link shared = kind == Request.Kind.READ && place.isFirst() ? operations.sharedReads.pick(this, routes) : null;

@@ -261,15 +261,47 @@ class RepeatTest extends WithFakeNodes {
     CompletableFuture<?> last = async.set("k", "2", Consistency.SERIAL);
     assertEquals(Terms.EMPTY, asked(1).terms());
     FakeNode.Asked behind = asked(1);
+    assertEquals(behind.counter(), behind.terms().followedUpTo());
     behind.drop();
     FakeNode.Asked repeat = asked(2);
     assertEquals(behind.counter(), repeat.terms().followedUpTo());
     repeat.refuse(ErrorCode.ABORTED, Outcome.NOT_APPLIED);
     failure(ErrorCode.ABORTED, Outcome.NOT_APPLIED, first);
     FakeNode.Asked second = asked(2);
-    assertEquals(Terms.EMPTY, second.terms());
     second.confirm();
     result(last);
+  }
+
+  @Test
+  void aSerialWriteStaysAtANodeThatHasLostItsReplica() {
+    connect();
+    CompletableFuture<?> write = async.set("k", "1", Consistency.SERIAL);
+    asked(1).refuse(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN);
+    asked(1).confirm();
+    result(write);
+  }
+
+  @Test
+  void aWriteThatHasWaitedLongFollowsAReadAndTheCallsBeforeItAreNotRepeated() {
+    connect(builder -> builder.timeout(Duration.ofSeconds(1)).silentAfter(Duration.ofSeconds(1)));
+    async.get("k", Consistency.ONE, Option.timeout(Duration.ofSeconds(5)));
+    CompletableFuture<Void> first = async.set("k", "1");
+    CompletableFuture<Optional<String>> read = async.get("k");
+    CompletableFuture<Void> last = async.set("k", "2");
+    FakeNode.Asked slow = asked(1);
+    pass(260);
+    slow.value("old");
+    FakeNode.Asked refused = asked(1);
+    FakeNode.Asked behind = asked(1);
+    FakeNode.Asked hurried = asked(1);
+    refused.refuse(ErrorCode.STORAGE_FULL, Outcome.NOT_APPLIED);
+    behind.value("old");
+    hurried.confirm();
+    result(last);
+    assertEquals(Optional.of("old"), result(read));
+    passUntil("the first write ends", first::isDone);
+    failure(ErrorCode.STORAGE_FULL, Outcome.NOT_APPLIED, first);
+    assertNothingMoreIsSent();
   }
 
   @Test
