@@ -33,6 +33,8 @@ export interface KeyFacts {
   hops: number;
   /** The node with the key's highest ballot, as far as this one knows. */
   holder: number;
+  /** Whether the holder may only be pausing, and another replica would need longer to open the key. */
+  isHolderAwaited: boolean;
   /** The holder from which this node has begun to take the key. */
   displaced: number;
   /** The replica to which this node is handing the key over. */
@@ -85,6 +87,7 @@ function chooseForOperation(facts: Readonly<KeyFacts>, heir: number): Choice {
   const holder = displaced !== 0 && displaced === facts.holder ? self : facts.holder;
   if (hops >= HOPS_MAX) return nobody(holder);
   if (firstHops[heir]) return { proposer: heir, reason: 'given-up', holder };
+  if (!firstHops[holder] && facts.isHolderAwaited) return { proposer: facts.holder, reason: undefined, holder };
   if (!firstHops[holder || self])
     return { proposer: replicas.find((one) => firstHops[one] !== undefined) ?? 0, reason: 'unfit', holder };
   if (holder !== 0 && facts.mayMove) {

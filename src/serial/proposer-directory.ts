@@ -3,6 +3,7 @@ import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
+import { collectionBytes } from '../model/serial-record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Reach } from '../replicas/reach.js';
 import type { Zones } from '../replicas/zones.js';
@@ -21,6 +22,9 @@ import type { SerialOperation } from './operation.js';
 import type { BidRule, ProposerRule } from './proposer-rule.js';
 import type { Spreader } from './spreading/spreader.js';
 import type { StatePages } from './state-machine.js';
+
+/** A new proposer needs more than a tenth of a second to index an atomic database of this size. */
+const COSTLY_MOVE_BYTES: number = 16 * 2 ** 20;
 
 export interface ProposerDirectoryOptions {
   readonly self: number;
@@ -88,6 +92,7 @@ export class ProposerDirectory implements ProposerRule, BidRule {
     if (isDriven && !zones.areSeveral) return self;
     const record = isDriven ? undefined : this.#recordOf(operation);
     const facts = this.#factsOf(hash, isDriven ? self : this.#holderOf(operation, record), hopsOf(target));
+    facts.isHolderAwaited = this.#isHolderAwaited(facts, record);
     facts.mayMove = facts.holder !== 0 && this.#mayMove(hash);
     if (hasJustCome && facts.holder !== 0) this.#addWishes(facts, operation, record);
     if (hasJustCome && facts.hops === 0) this.#addSharing(facts, operation);
@@ -102,8 +107,26 @@ export class ProposerDirectory implements ProposerRule, BidRule {
     return record?.head.promisedNode === self && ballots.rivalSince(operation.hash, record.lsn) === 0;
   }
 
+  /** Whether the operation's key stays with `member` for now, although that may not propose. */
+  awaits(operation: SerialOperation, member: number): boolean {
+    const record = this.#recordOf(operation);
+    const facts = this.#factsOf(operation.hash, this.#holderOf(operation, record), 0);
+    return facts.holder === member && this.#isHolderAwaited(facts, record);
+  }
+
+  /** Hot path. */
+  #isHolderAwaited({ holder, paths }: KeyFacts, record: FoundRecord | undefined): boolean {
+    if (paths.firstHops[holder] !== undefined || record?.head.hasRoot !== true) return false;
+    const { view, keyStart, keyLength, offset } = record;
+    if (!isAtomicDatabase(databaseAt(view, keyStart, keyLength)) || !this.#options.health.mayBePausing(holder))
+      return false;
+    record.verify();
+    return collectionBytes(view, offset) >= COSTLY_MOVE_BYTES;
+  }
+
   afterLoss(operation: SerialOperation, lost: number): number {
     const { self, sets } = this.#options;
+    if (this.awaits(operation, lost)) return lost;
     const next = this.route(operation, false, false);
     return next !== lost ? next : sets.ofHash(operation.hash).coordinates ? self : 0;
   }
@@ -112,7 +135,9 @@ export class ProposerDirectory implements ProposerRule, BidRule {
     const { self, sets, pulls } = this.#options;
     const { hash } = operation;
     if (sets.ofHash(hash).members.length === 1 && sets.ofHash(hash).coordinates) return 0;
-    const facts = this.#factsOf(hash, this.#holderOf(operation, this.#recordOf(operation)), 0);
+    const record = this.#recordOf(operation);
+    const facts = this.#factsOf(hash, this.#holderOf(operation, record), 0);
+    facts.isHolderAwaited = facts.holder !== displaced && this.#isHolderAwaited(facts, record);
     if (pulls.pageSourceOf(hash) === 0) facts.displaced = displaced;
     const next = this.#next(facts);
     return next === self ? 0 : next;
@@ -127,7 +152,10 @@ export class ProposerDirectory implements ProposerRule, BidRule {
   }
 
   caretakerOf(hash: number, promisedNode: number, lsn: number): number {
-    return this.#next(this.#factsOf(hash, this.#options.ballots.rivalSince(hash, lsn) || promisedNode, 0));
+    const { ballots, store } = this.#options;
+    const facts = this.#factsOf(hash, ballots.rivalSince(hash, lsn) || promisedNode, 0);
+    facts.isHolderAwaited = this.#isHolderAwaited(facts, store.found.lsn === lsn ? store.found : undefined);
+    return this.#next(facts);
   }
 
   mayRebid(hash: number): boolean {
@@ -147,7 +175,7 @@ export class ProposerDirectory implements ProposerRule, BidRule {
   /** While no replica seems fit, as when all disks hang, a key stays where it is. */
   #next(facts: KeyFacts, { proposer, holder }: Choice = chooseProposer(facts)): number {
     const { self, hops, replicas, paths } = facts;
-    if (proposer !== 0) return paths.firstHops[proposer] as number;
+    if (proposer !== 0) return paths.firstHops[proposer] ?? proposer;
     return hops === 0 && replicas.includes(holder) && this.#options.health.reaches(self, holder) ? holder : self;
   }
 
@@ -161,6 +189,7 @@ export class ProposerDirectory implements ProposerRule, BidRule {
       paths: reach.pathsTo(sets.ofHash(hash)),
       hops,
       holder,
+      isHolderAwaited: false,
       displaced: 0,
       heir: spreader.handOvers.heirOf(hash),
       isGivenUp: false,

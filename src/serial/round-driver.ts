@@ -229,8 +229,7 @@ export class RoundDriver extends KeyQueue {
     // Too few acceptors remain for a quorum, so waiting cannot help.
     else if (!this.isQuorum(this.#answeredOrPendingMask) || this.#needsStalledReplica) this.#retryInHigherBallot();
     // A stalled disk holds back the streams of this node, and its proposal with them. The next attempt yields.
-    else if (context.options.health.isDiskStalled(context.options.self) && context.options.reach.needsRelay(this.set))
-      this.#retryInHigherBallot();
+    else if (this.#isLeftToOthers) this.#retryInHigherBallot();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (
       nowMs - this.beganMs > this.#timeoutMs &&
@@ -249,6 +248,13 @@ export class RoundDriver extends KeyQueue {
     // Full disks make no progress.
     return this.#reads.lastPoll !== undefined || deadlines.isOverdue(operation, this.set);
   };
+
+  /** Whether this node's disk has stalled, and another replica should propose. */
+  get #isLeftToOthers(): boolean {
+    const { self, health, reach } = this.context.options;
+    if (!health.isDiskStalled(self) || !reach.needsRelay(this.set)) return false;
+    return health.isDiskHung(self) || this.#currentRival !== 0;
+  }
 
   /** Whether so many replicas refuse this node's streams that the proposal on them cannot be decided. */
   get #isStreamedInVain(): boolean {

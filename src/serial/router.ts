@@ -105,7 +105,8 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     // Over a link that is merely long, the answer comes sooner than that of a retry.
     if (quicker[member] && !health.isSteady(member) && this.rule.route(operation, false, false) !== member)
       return false;
-    return useful.includes(member) || firstHops.every((hop) => hop === undefined);
+    if (useful.includes(member) || firstHops.every((hop) => hop === undefined)) return true;
+    return this.directory.awaits(operation, member);
   }
 
   nextReplica(operation: SerialOperation, lost: number): number {

@@ -124,6 +124,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   requests = 0;
   lastOpcode = 0;
   lastRequestMs = 0;
+  /** When bytes last arrived, in monotonic milliseconds. */
+  heardMs = 0;
   #state: SessionState;
   /** The connection's first handshake message, while it waits in the `HandshakeQueue` to be answered. */
   #queuedHelloFrame: Uint8Array | undefined;
@@ -257,6 +259,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     // Records from a peer are acknowledged once durable, so the turn must end with a commit even if it is otherwise
     // idle.
     this.#context.turn.wake();
+    this.heardMs = this.#context.turn.nowMs;
     try {
       this.#reader.push(bytes, view, start, end);
     } catch (error) {

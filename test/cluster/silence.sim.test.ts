@@ -130,6 +130,30 @@ test('watches that begin during a short pause of a peer get no gap from it', (t)
     );
   }));
 
+test('a large atomic database outlasts a short pause or stall of its proposer, and a small one moves', (t) =>
+  new Stage({ segmentBytes: 16 * 2 ** 20, valueBytesMax: 2 ** 21 }).play(async (stage) => {
+    const moves = (): number => stage.total('proposer_moves_total', { reason: 'unfit' });
+    const [large, small] = [await stage.connect('n1', ['SELECT', '16']), await stage.connect('n1', ['SELECT', '17'])];
+    for (let count = 0; count < 17; count++) await stage.msOf(large, ['SET', `${count}`, 'v'.repeat(2 ** 20)]);
+    await stage.msOf(small, ['SET', 'k', 'v']);
+    await stage.keepWriting('n2');
+    const movesIn = async (database: string, fault: string, ms: number): Promise<number> => {
+      await stage.pass(5000);
+      const [connection, before] = [await stage.connect('n2', ['SELECT', database]), moves()];
+      FAULTS[fault](stage.world, 'n1', true);
+      await Promise.all([
+        stage.msOf(connection, ['INCR', 'number']),
+        stage.pass(ms).then(() => FAULTS[fault](stage.world, 'n1', false)),
+      ]);
+      return moves() - before;
+    };
+    t.is(await movesIn('16', 'freezes', 300), 0);
+    t.is(await movesIn('17', 'freezes', 400), 1);
+    await stage.pass(15_000);
+    t.is(await movesIn('16', 'has a hung disk', 600), 0);
+    t.is(await movesIn('16', 'freezes', 800), 1);
+  }));
+
 test('a pause of its own makes a node leave nobody', (t) =>
   new Stage().play(async (stage) => {
     await stage.keepWriting('n1');

@@ -43,7 +43,8 @@ for (const [where, nodes] of [
       };
       connection.serial(Opcode.set, request, ({ error }) => answers.push(`${count} ${error?.code ?? 'done'}`), 20_000);
     }
-    world.run(world.nowMs + 100);
+    // The node must fail before its silence has sent the writes another way.
+    world.run(world.nowMs + 40);
     t.deepEqual(answers, []);
     cluster.crash('n2');
     t.true(world.runUntil(() => answers.length === 5, world.nowMs + 20_000));

@@ -23,6 +23,7 @@ const STILL = {
   isGathered: false,
   spread: undefined,
   hasFullDisk: false,
+  isHolderAwaited: false,
 } as const;
 /** Every combination of the facts that a node knows of itself. */
 const STANDINGS = Object.entries(SOUND).reduce(

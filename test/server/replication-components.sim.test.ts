@@ -99,11 +99,14 @@ for (const [kind, call] of Object.entries(CALLS) as [RequestKind, (db: Client) =
       for (const name of names.slice(0, 2)) {
         const { behaviour } = world.disk(name);
         const before = { ...behaviour };
-        const beganMs = world.nowMs;
+        const { store } = cluster.node(name);
+        await pass(cluster, 100);
+        const [beganMs, lsn] = [world.nowMs, store?.lastLsn ?? 0];
         behaviour.syncMsMin = behaviour.syncMsMax = 30;
         // A read waits only for records that are not durable yet.
         const writes = [db.set('k:plain', name), db.counter('c').add(1n)];
-        await pass(cluster, 5);
+        while ((store?.lastLsn ?? 0) === lsn) await pass(cluster, 0.1);
+        await pass(cluster, 10);
         Object.assign(behaviour, before);
         await Promise.all([call(db), call(db)]);
         waitsMs.push(world.nowMs - beganMs);

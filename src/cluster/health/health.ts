@@ -2,6 +2,7 @@ import { type BodyReader, capabilitiesOf, Opcode } from '@memdb/protocol';
 import { SILENT_AFTER_MS, SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
+import type { ReplicaSets } from '../epochs/replica-sets.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { DiskState, decodeReport, encodeReport, type HealthReport } from './health-report.js';
 import { PauseAwareClock } from './pause-aware-clock.js';
@@ -27,7 +28,7 @@ export interface HealthOptions {
   readonly peers: PeerRecords;
   readonly links: readonly (PeerLink | undefined)[];
   readonly streams: readonly (Stream | undefined)[];
-  readonly sets: { readonly format: number; readonly partners: ReadonlySet<number> };
+  readonly sets: Pick<ReplicaSets, 'format' | 'partners' | 'sets'>;
   readonly store: Pick<Store, 'syncBeganMs' | 'awaitsLogFile' | 'lastLsn' | 'durableLsn' | 'isDiskFull'>;
   readonly turn: Turn;
   readonly reachable: (member: number) => boolean;
@@ -198,6 +199,22 @@ export class Health {
     );
   }
 
+  /** Whether a member that others route around has been in trouble so briefly that it may only be pausing. It may be this node. */
+  mayBePausing(member: number): boolean {
+    const { self, sets, links, turn } = this.#options;
+    const { unresponsiveAfterMs, busyUnresponsiveAfterMs } = THRESHOLDS;
+    const { report, goodbye, silence, damping } = this.peers.of(member);
+    const link = links[member];
+    if (!capabilitiesOf(sets.format).quickSilence || this.isDiskHung(member)) return false;
+    if (member !== self) {
+      if (link === undefined || link.generation === 0 || goodbye === link.peer) return false;
+      const limitMs = report?.isBusy === true ? busyUnresponsiveAfterMs : unresponsiveAfterMs;
+      if (silence.lasts(link)) return turn.nowMs - silence.heardMsOn(link) < limitMs;
+      if (!this.isAnswering(member)) return false;
+    }
+    return this.isDiskStalled(member) || damping.penaltyMs < unresponsiveAfterMs;
+  }
+
   /** Those of `members` that were stalled peers at the last sweep, and still are, as bits. Hot path. */
   stalledAmong(members: readonly number[]): number {
     let mask = 0;
@@ -315,14 +332,28 @@ export class Health {
   }
 
   #listenForSilence(isWorking: boolean, elapsedMs: number): void {
-    const { links, sets, turn } = this.#options;
+    const { links, sets, turn, reachable } = this.#options;
+    const isDegraded = links.some((link) => link !== undefined && !reachable(link.number));
     for (const link of links) {
       if (link === undefined) continue;
       const { silence, report } = this.peers.of(link.number);
       silence.patience.fade(elapsedMs);
       const limitMs = Math.max(this.silentAfterMs, report?.isBusy === true ? silence.patience.ms : 0);
-      silence.sweep(link, turn.nowMs, isWorking && sets.partners.has(link.number), limitMs);
+      const isPartner = sets.partners.has(link.number);
+      const isKept = isPartner && isDegraded && this.#isIndispensable(link.number);
+      silence.sweep(link, turn.nowMs, isWorking && isPartner, isKept ? Number.POSITIVE_INFINITY : limitMs);
     }
+  }
+
+  /** Whether other replicas are lost, so that no partition which this node shares with a partner could do without it. */
+  #isIndispensable(partner: number): boolean {
+    const { sets, reachable } = this.#options;
+    return sets.sets.every(
+      ({ coordinates, members, majority }) =>
+        !coordinates ||
+        !members.includes(partner) ||
+        members.filter((one) => one !== partner && reachable(one)).length < majority,
+    );
   }
 
   #announceSilentMembers(): void {

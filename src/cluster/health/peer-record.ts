@@ -8,7 +8,7 @@ export const Progress = { works: 0, refuses: 1, hangs: 2, gone: 3 } as const;
 
 /** A connection that a peer has dialled. */
 export interface Caller {
-  readonly session: { readonly closed: boolean };
+  readonly session: { readonly closed: boolean; readonly heardMs: number };
   readonly send: (opcode: number, body: Uint8Array) => void;
 }
 
@@ -37,7 +37,7 @@ export class PeerRecord {
   goodbye: object | undefined;
   /** Whether it has left a ping unanswered for so long that it counts as unreachable. */
   isUnreachable = false;
-  readonly silence: Silence = new Silence();
+  readonly silence: Silence = new Silence(this);
   /** Whether requests have been told to do without it, and it has not recovered since. */
   isLeft = false;
   /** For how long it has owed an answer and sent nothing, since it was heard at `owingHeardMs`. */

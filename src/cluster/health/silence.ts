@@ -2,6 +2,8 @@ import { SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { THRESHOLDS } from './thresholds.js';
 
+type Peer = { readonly caller: { readonly session: { readonly heardMs: number } } | undefined };
+
 /** How long to wait for something that has lately been slow: twice as long as its longest delay, which fades. */
 export class Patience {
   #longestMs = 0;
@@ -38,18 +40,30 @@ export class Silence {
   #heardMs = 0;
   #takenBytes = 0;
   #isOver = false;
+  readonly #peer: Peer;
+
+  constructor(peer: Peer) {
+    this.#peer = peer;
+  }
+
+  /** On a congested link an answer waits behind the peer's own data. So its connection to this node counts too. Hot path. */
+  heardMsOn(link: PeerLink): number {
+    return Math.max(link.heardMs, this.#peer.caller?.session.heardMs ?? 0);
+  }
 
   /** Whether the peer has been quiet for too long, and has sent nothing since. Hot path. */
   lasts(link: PeerLink): boolean {
-    return this.#isOver && link.heardMs === this.#heardMs;
+    return this.#isOver && this.heardMsOn(link) === this.#heardMs;
   }
 
   /** `mayPing`: this node works, and may need the peer at any moment. */
   sweep(link: PeerLink, nowMs: number, mayPing: boolean, limitMs: number): void {
-    const { isUp, heardMs, takenBytes } = link;
+    const { isUp, takenBytes } = link;
+    const heardMs = this.heardMsOn(link);
     if (!isUp || heardMs !== this.#heardMs) {
       if (isUp && this.#quietMs !== 0) this.patience.onDelay(this.#quietMs + SWEEP_INTERVAL_MS);
       this.#quietMs = 0;
+      this.#isOver = false;
     } else if (this.#quietMs === 0) {
       if (mayPing || this.isAwaited) {
         // The regular poll of the peer's clock leaves out a link whose ping is unanswered.
@@ -61,7 +75,7 @@ export class Silence {
     else if (link.retainedBytes === 0 || takenBytes === this.#takenBytes) this.#quietMs += SWEEP_INTERVAL_MS;
     // The limit allows one sweep for the round trips.
     const travelMs = Math.max(0, THRESHOLDS.roundTrips * link.roundTrip.ms - SWEEP_INTERVAL_MS);
-    this.#isOver = this.#quietMs >= limitMs + travelMs;
+    this.#isOver ||= this.#quietMs >= limitMs + travelMs;
     this.#heardMs = heardMs;
     this.#takenBytes = takenBytes;
     this.isAwaited = false;

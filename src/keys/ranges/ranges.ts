@@ -47,6 +47,8 @@ const HEDGE_MS = 60;
 const [DUE_MS, DUE_SHARE] = [250, 1 / 8];
 /** A page waits for this share of its timeout for a busy replica that could spare its keys their rounds. */
 const PATIENCE_SHARE = 1 / 2;
+/** It waits so long even for one that has stalled, since a false alarm would cost each key a round. */
+const STALLED_WAIT_MS = 150;
 /** The first step of a page reads so many doubts, and each further one twice as many. So a page advances even where rounds are slow. */
 const [DOUBTS_FIRST, DOUBTS_MAX] = [24, 256];
 /** A step that had to be given up begins again after this share of the page's age. */
@@ -440,7 +442,7 @@ export class Ranges implements RequestsInFlight {
     const { nowMs } = turn;
     const dueMs = dueAtMs - beganAtMs;
     const isSilent = nowMs - (links[member]?.heardMs ?? nowMs) >= 2 * dueMs;
-    if (isSilent || health.isStalled(member)) return false;
+    if (isSilent || (health.isStalled(member) && nowMs - atMs >= STALLED_WAIT_MS)) return false;
     if (nowMs - beganAtMs >= PATIENCE_SHARE * (replyTo.deadlineMs - beganAtMs)) return false;
     return nowMs - atMs < dueMs || health.reportOf(member)?.isBusy === true;
   }

@@ -31,6 +31,7 @@ import { RIGHTS_MUTANTS } from './mutants-rights.js';
 import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
+import { SILENCE_MUTANTS } from './mutants-silences.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { TURN_MUTANTS } from './mutants-turns.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
@@ -70,6 +71,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...REPEAT_MUTANTS,
   ...CHECKOUT_MUTANTS,
   ...GOSSIP_MUTANTS,
+  ...SILENCE_MUTANTS,
   ...COUNTER_MUTANTS,
   ...MOVE_MUTANTS,
   ...EPOCH_MUTANTS,

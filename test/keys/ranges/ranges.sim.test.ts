@@ -62,7 +62,7 @@ for (const slow of ['n1', 'n2', 'n3'])
       await Promise.all(named('cart:', 10).map((key) => db.json().update(key, () => 1)));
       // A listing waits until its records are durable.
       const writes = [db.set('cart:a', 'v')];
-      behaviour.syncMsMin = behaviour.syncMsMax = 150;
+      behaviour.syncMsMin = behaviour.syncMsMax = 100;
       await pass(cluster, 20);
       t.is((await costOf(cluster, pages))[1], 0);
       behaviour.isHung = true;
