@@ -74,8 +74,11 @@ test('the upgrade of a cluster that is down deletes its outdated pods, unless on
   t.regex(await repair(), /^the cluster serves/, 'before the kubelet has probed it');
   t.deepEqual(await updated(), [false, false, true]);
   readiness = 503;
+  const unschedulable = { conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable' }] };
+  const { metadata: waiting } = await plane.call('PATCH', `${PODS}/memdb-2/status`, { status: unschedulable });
   t.regex(await repair(), /deleted together: memdb-0, memdb-1\n$/);
   await until([true, true, true]);
+  t.not((await pods())[2].metadata.uid, waiting.uid, 'the scheduler gets a new pod');
   t.regex(await repair(), /^no pod is outdated/);
 
   await helm('upgrade', 'podAnnotations.try=third,repair.enabled=false');

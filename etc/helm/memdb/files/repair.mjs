@@ -10,8 +10,8 @@ const { NAMESPACE, STATEFUL_SET, ACCOUNT_FOLDER, KUBERNETES_SERVICE_HOST, KUBERN
 const ROUND_MS = Number(process.env.ROUND_MS ?? 2000);
 /** So many rounds in a row without a serving pod prove that the cluster is down. */
 const ROUNDS_DOWN = 5;
-/** A cluster that has served through so many rounds is left to the rolling update. */
-const ROUNDS_SERVING = 30;
+/** A cluster that has served through so many rounds is left to the rolling update. Deleted pods get as long to end. */
+const ROUNDS_MAX = 30;
 const PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 
 function send(protocol, options, body) {
@@ -56,21 +56,42 @@ async function serves({ spec, status }) {
   return answer?.status === 200;
 }
 
+/** Undefined until the controller has seen the new template. */
+async function readPods() {
+  const set = await callApi('GET', `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${STATEFUL_SET}`);
+  if (set === undefined) throw new Error(`there is no StatefulSet ${STATEFUL_SET}`);
+  if (set.status.observedGeneration !== set.metadata.generation) return undefined;
+  const names = Array.from({ length: set.spec.replicas }, (_, ordinal) => `${STATEFUL_SET}-${ordinal}`);
+  const all = (await Promise.all(names.map((name) => callApi('GET', `${PODS}/${name}`)))).filter(Boolean);
+  const isOutdated = ({ metadata }) => metadata.labels['controller-revision-hash'] !== set.status.updateRevision;
+  return { all, outdated: all.filter(isOutdated) };
+}
+
+async function deleteAll(pods) {
+  for (const { metadata } of pods)
+    await callApi('DELETE', `${PODS}/${metadata.name}`, { preconditions: { uid: metadata.uid } });
+}
+
+/** An outdated pod may keep new ones off its machine, and the scheduler would try those again only after five minutes. */
+async function rescheduleOnceOutdatedAreGone() {
+  const isUnschedulable = ({ status }) => status.conditions?.some(({ reason }) => reason === 'Unschedulable');
+  for (let round = 0; round < ROUNDS_MAX; round++, await sleep(ROUND_MS)) {
+    const pods = await readPods();
+    if (pods?.outdated.length === 0) return await deleteAll(pods.all.filter(isUnschedulable));
+  }
+}
+
 async function repair() {
-  for (let down = 0, serving = 0; serving < ROUNDS_SERVING; await sleep(ROUND_MS)) {
-    const set = await callApi('GET', `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${STATEFUL_SET}`);
-    if (set === undefined) throw new Error(`there is no StatefulSet ${STATEFUL_SET}`);
-    if (set.status.observedGeneration !== set.metadata.generation) continue;
-    const names = Array.from({ length: set.spec.replicas }, (_, ordinal) => `${STATEFUL_SET}-${ordinal}`);
-    const pods = (await Promise.all(names.map((name) => callApi('GET', `${PODS}/${name}`)))).filter(Boolean);
-    const outdated = pods
-      .map(({ metadata }) => metadata)
-      .filter(({ labels }) => labels['controller-revision-hash'] !== set.status.updateRevision);
-    if (outdated.length === 0) return 'no pod is outdated';
-    if ((await Promise.all(pods.map(serves))).includes(true)) [down, serving] = [0, serving + 1];
+  for (let down = 0, serving = 0; serving < ROUNDS_MAX; await sleep(ROUND_MS)) {
+    const pods = await readPods();
+    if (pods === undefined) continue;
+    if (pods.outdated.length === 0) return 'no pod is outdated';
+    if ((await Promise.all(pods.all.map(serves))).includes(true)) [down, serving] = [0, serving + 1];
     else if (++down === ROUNDS_DOWN) {
-      for (const { name, uid } of outdated) await callApi('DELETE', `${PODS}/${name}`, { preconditions: { uid } });
-      return `no pod serves, so these were deleted together: ${outdated.map(({ name }) => name).join(', ')}`;
+      await deleteAll(pods.outdated);
+      await rescheduleOnceOutdatedAreGone();
+      const names = pods.outdated.map(({ metadata }) => metadata.name);
+      return `no pod serves, so these were deleted together: ${names.join(', ')}`;
     }
   }
   return 'the cluster serves, so its pods are replaced one at a time';
