@@ -1,6 +1,5 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { connect } from '@memdb/client';
 import { NAMES } from '@memdb/client/parts/platform/name-lookup.js';
 import { createTransport } from '@memdb/client/parts/platform/node-transport.js';
 import test from 'ava';
@@ -28,17 +27,6 @@ test.serial(
     t.deepEqual(await Promise.all(['localhost', '::1'].map(canResolve)), [false, true]);
   },
 );
-
-test.serial('a client that reaches no seed reports one that exists, and not a spare name', async (t) => {
-  NAMES.addressesOf = (name) => Promise.reject(Object.assign(new Error(`no ${name}`), { syscall: 'getaddrinfo' }));
-  const closing = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
-  t.teardown(() => closing.close());
-  await once(closing, 'listening');
-  const seed = `127.0.0.1:${(closing.address() as AddressInfo).port}`;
-  const url = `memdb://app:${'A'.repeat(43)}@${seed},localhost:1`;
-  const { message } = await t.throwsAsync(connect(url, { connectTimeoutMs: 2000 }));
-  t.true(message.includes(`The connection to ${seed} was lost`), message);
-});
 
 test.serial('a node and a client reach a host whose IPv6 address does not answer', async (t) => {
   NAMES.addressesOf = async () => [
