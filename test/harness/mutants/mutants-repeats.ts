@@ -95,7 +95,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'change-forgets-result',
     why: 'A key keeps nothing by which a repeated change could be answered.',
-    workload: 'lost-nodes',
+    workload: 'late-copies',
     file: 'dist/src/serial/apply.js',
     find: 'operation.isFromClient && repeats',
     replace: 'false',

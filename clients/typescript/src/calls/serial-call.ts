@@ -199,10 +199,10 @@ export class SerialCall<Result> implements SerialCaller {
     dispatcher.startWithDeadline(operation, this.#endMs);
   }
 
-  /** The connection on which later calls have followed this one. They cannot hedge, since that could pass it. */
+  /** The connection on which later calls have followed this one. They must follow it away from there. */
   #linkOfFollowers(): Link | undefined {
     const { place } = this;
-    return place?.kind === Kind.serial && isFollowed(place) ? (place.link as Link | undefined) : undefined;
+    return place !== undefined && isFollowed(place) ? (place.link as Link | undefined) : undefined;
   }
 
   #markRepeated(): void {

@@ -227,7 +227,9 @@ export function isEarly(read: Place | undefined): boolean {
 
 /** Whether a call need not wait, since it would wait for a stranded one. */
 export function passesStranded({ kind, line }: Place): boolean {
-  return (kind === Kind.read || kind === Kind.commuting) && line?.first?.isStranded === true;
+  return (
+    line?.first?.isStranded === true && (kind === Kind.read || (kind === Kind.commuting && line.first.kind === kind))
+  );
 }
 
 function markPassed(later: Place, isApplied: boolean): void {

@@ -344,7 +344,8 @@ export class Dispatcher implements OperationHandler {
   #endIfFollowed(write: Operation, place: Place): boolean {
     const { operations } = this;
     const { lastError } = write;
-    if (lastError === undefined) return false;
+    // A read behind a sealed write may have missed it.
+    if (lastError === undefined || place.isSealed) return false;
     const later = operations.order.successorOf(place);
     // A late copy of a write in doubt could hide one that is not stamped above its bound.
     if (place.passed === 'overwritten' && place.floor <= place.passedAbove) operations.succeed(write, undefined);

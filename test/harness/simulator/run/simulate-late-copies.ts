@@ -4,7 +4,7 @@ import { SimCluster } from '../world/sim-cluster.js';
 import { ClientRun, resultOrError } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const KINDS = ['late request', 'late stream', 'late answer', 'two writes', 'late verdict'] as const;
+const KINDS = ['late request', 'late stream', 'late answer', 'two writes', 'late verdict', 'late result'] as const;
 const LATE_MS = 700;
 
 /**
@@ -47,6 +47,7 @@ class Run extends ClientRun {
     if (kind === 'late answer') await this.#writeMeanwhile(db, key, isSerial);
     else if (kind === 'two writes') await this.#writeTwice(db, key);
     else if (kind === 'late verdict') await this.#failAndWrite(db, key);
+    else if (kind === 'late result') await this.#change(db, key);
     else await this.#writeAfterwards(db, key);
     await this.settle(db.close());
   }
@@ -55,6 +56,7 @@ class Run extends ClientRun {
   #delayStreams(first: string): void {
     const { lamport } = this.#cluster.node(first);
     for (const peer of this.#cluster.names) if (peer !== first) this.world.network.link(first, peer).detour(LATE_MS);
+    this.world.network.link('other', first).detour(LATE_MS);
     lamport?.observe(lamport.current + 1000);
   }
 
@@ -89,6 +91,12 @@ class Run extends ClientRun {
     const [result] = await this.settle(Promise.all(calls.map((call) => resultOrError<unknown>(call))));
     if (result === true) this.fail(`the cas of ${key} has passed a later write`);
     await this.#expect(key, 'second');
+  }
+
+  async #change(db: Client, key: string): Promise<void> {
+    const { before } = await this.settle(db.change(key, { then: { set: 'changed' } }));
+    if (before !== 'start') this.fail(`the change of ${key} has found ${before}`);
+    await this.#expect(key, 'changed');
   }
 
   /** The values of the key's plain records in a node's log, by their stamps. */
