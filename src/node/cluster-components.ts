@@ -182,6 +182,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     executor: options.executor,
     replayFuelMax: config.limits.replayFuelMax ?? REPLAY_FUEL_MAX,
     requestTimeoutMs: () => Math.round(options.operations.deadlineOf(0) - turn.nowMs),
+    silentAfterMs: config.cluster.silentAfterMs ?? SILENT_AFTER_MS,
     onElements: (key, name) => broker.onElements(key, name),
     notices: broker,
     databaseLimitsOf,
@@ -189,7 +190,6 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     isCaughtUp: (): boolean => membership.admitted && catchUp.problem === undefined,
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
-  replication.health.silentAfterMs = config.cluster.silentAfterMs ?? SILENT_AFTER_MS;
   const detours = new Detours({
     ...common,
     generation: identity.generation,

@@ -96,6 +96,7 @@ export interface ReplicationComponentsOptions {
   readonly executor: CommandExecutor;
   readonly replayFuelMax: number;
   readonly requestTimeoutMs: () => number;
+  readonly silentAfterMs: number;
   /** Wakes the clients that wait for elements of a key, or of the key `name` in the atomic database with that root key. */
   readonly onElements: (key: Span, name: string) => void;
   readonly notices: Notices;
@@ -219,7 +220,7 @@ export class ReplicationComponents {
     this.traces = traces;
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn, zones);
-    const pulls = new MissingPageFetcher({ ...options, sets });
+    const pulls = new MissingPageFetcher({ ...options, sets, health });
     const pages = new PageReader(store.pages);
     const applications = new ApplicationLimits({ ...options, sets, pages });
     this.applications = applications;

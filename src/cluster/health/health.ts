@@ -1,5 +1,5 @@
 import { type BodyReader, capabilitiesOf, Opcode } from '@memdb/protocol';
-import { SILENT_AFTER_MS, SWEEP_INTERVAL_MS } from '../../model/limits.js';
+import { SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { ReplicaSets } from '../epochs/replica-sets.js';
@@ -33,6 +33,8 @@ export interface HealthOptions {
   readonly turn: Turn;
   readonly reachable: (member: number) => boolean;
   readonly requestTimeoutMs: () => number;
+  /** The setting `cluster.silent_after`. */
+  readonly silentAfterMs: number;
   /** Called in a sweep for each peer that has gone silent, or whose disk has stalled. */
   readonly onSilent: (member: number) => void;
 }
@@ -51,8 +53,6 @@ export class Health {
   doAllWork = true;
   /** For how long the running sync of the log has taken; 0 without one. */
   syncMs = 0;
-  /** The setting `cluster.silent_after`. */
-  silentAfterMs: number = SILENT_AFTER_MS;
   readonly peers: PeerRecords;
   readonly clock: PauseAwareClock = new PauseAwareClock(SWEEP_INTERVAL_MS);
   readonly #options: HealthOptions;
@@ -332,13 +332,13 @@ export class Health {
   }
 
   #listenForSilence(isWorking: boolean, elapsedMs: number): void {
-    const { links, sets, turn, reachable } = this.#options;
+    const { links, sets, turn, reachable, silentAfterMs } = this.#options;
     const isDegraded = links.some((link) => link !== undefined && !reachable(link.number));
     for (const link of links) {
       if (link === undefined) continue;
       const { silence, report } = this.peers.of(link.number);
       silence.patience.fade(elapsedMs);
-      const limitMs = Math.max(this.silentAfterMs, report?.isBusy === true ? silence.patience.ms : 0);
+      const limitMs = Math.max(silentAfterMs, report?.isBusy === true ? silence.patience.ms : 0);
       const isPartner = sets.partners.has(link.number);
       const isKept = isPartner && isDegraded && this.#isIndispensable(link.number);
       silence.sweep(link, turn.nowMs, isWorking && isPartner, isKept ? Number.POSITIVE_INFINITY : limitMs);
@@ -409,12 +409,12 @@ export class Health {
   }
 
   #judgeOwnDisk(): number {
-    const { store, sets } = this.#options;
+    const { store, sets, silentAfterMs } = this.#options;
     const { preparingAfterMs, stalledAfterSilences, hungAfterMs } = THRESHOLDS;
     const isPreparing = this.#logFile.stillMs(store.awaitsLogFile ? 0 : undefined, this.clock.nowMs) > preparingAfterMs;
     if (this.syncMs > hungAfterMs) return DiskState.hung;
     if (isPreparing) return DiskState.preparing;
-    const isStalled = this.syncMs >= Math.max(stalledAfterSilences * this.silentAfterMs, this.#syncPatience.ms);
+    const isStalled = this.syncMs >= Math.max(stalledAfterSilences * silentAfterMs, this.#syncPatience.ms);
     return isStalled && capabilitiesOf(sets.format).quickSilence ? DiskState.stalled : DiskState.working;
   }
 

@@ -50,7 +50,7 @@ export interface MissingPageFetcherOptions {
   readonly replies: Replies;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
-  readonly peers: Health['peers'];
+  readonly health: Pick<Health, 'isSilent'>;
   readonly reachable: (member: number) => boolean;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
@@ -242,7 +242,7 @@ export class MissingPageFetcher {
   }
 
   #answeringSourceOf({ wanted }: KeyPagePull): number | undefined {
-    return wanted.sources.find((member) => this.#isConnectedTo(member) && !this.#options.peers.of(member).isLeft);
+    return wanted.sources.find((member) => this.#isConnectedTo(member) && !this.#options.health.isSilent(member));
   }
 
   #storeDeferredPaxosState(hash: number, { relayed }: IncompleteTree): void {
@@ -341,9 +341,9 @@ export class MissingPageFetcher {
   }
 
   sweep(): void {
-    const { store, turn, sets, peers, reachable } = this.#options;
+    const { store, turn, sets, health, reachable } = this.#options;
     for (const [pull, member] of this.#fetching)
-      if (peers.of(member).isLeft && this.#answeringSourceOf(pull) !== undefined) this.#fetching.delete(pull);
+      if (health.isSilent(member) && this.#answeringSourceOf(pull) !== undefined) this.#fetching.delete(pull);
     for (const [hash, key] of this.#lacking) {
       if (this.#pulls.has(hash) || !holdsForMajority(sets.ofHash(hash).members, reachable)) key.knownMs = turn.nowMs;
       else if (turn.nowMs - key.knownMs > OFFERED_AGAIN_MS) this.#lacking.delete(hash);
