@@ -29,7 +29,6 @@ import {
   ListingStatus,
 } from './listing.js';
 import type { Hint, ListingRequest } from './messages.js';
-import type { ScopeNewsOptions } from './scope-news.js';
 
 /** A listing ends after this many bytes, counting the values that it could carry, or this many names without a live value. */
 const [LISTING_BYTES_MAX, OTHER_NAMES_MAX] = [256 * 1024, 1024];
@@ -45,7 +44,7 @@ const NAME_VIEW: DataView = viewOf(NAME);
 const KEY: Uint8Array = new Uint8Array(DATABASE_PREFIX_BYTES + STORED_KEY_BYTES_MAX);
 const KEY_VIEW: DataView = viewOf(KEY);
 
-export interface RangeReplicaOptions extends ScopeNewsOptions {
+export interface RangeReplicaOptions {
   readonly store: Store;
   readonly sets: ReplicaSets;
   readonly turn: Turn;

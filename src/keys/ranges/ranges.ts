@@ -27,7 +27,7 @@ import { encodeHints, encodeListingRequest, type ListingRequest } from './messag
 import { RangePage } from './range-page.js';
 import { RangeReplica, type RangeReplicaOptions } from './range-replica.js';
 import { type KeyReader, RowReads } from './row-reads.js';
-import { ScopeNews } from './scope-news.js';
+import { ScopeNews, type ScopeNewsOptions } from './scope-news.js';
 
 /** A step weighs as much as the rows that it wants, and this many more. */
 const STEP_WEIGHT = 32;
@@ -54,7 +54,7 @@ const [DOUBTS_FIRST, DOUBTS_MAX] = [24, 256];
 /** A step that had to be given up begins again after this share of the page's age. */
 const RETRY_SHARE = 1 / 4;
 
-export interface RangesOptions extends CoverOptions, RangeReplicaOptions {
+export interface RangesOptions extends CoverOptions, RangeReplicaOptions, ScopeNewsOptions {
   readonly topology: WireTopology;
   readonly replies: Replies;
   readonly telemetry: Telemetry;
