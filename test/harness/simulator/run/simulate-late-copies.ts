@@ -4,7 +4,7 @@ import { SimCluster } from '../world/sim-cluster.js';
 import { ClientRun, resultOrError } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const KINDS = ['late request', 'late stream', 'late answer', 'two writes', 'late verdict', 'late result'] as const;
+const KINDS = ['late request', 'late stream', 'late answer', 'two writes', 'late verdict', 'lost result'] as const;
 const LATE_MS = 700;
 
 /**
@@ -42,12 +42,13 @@ class Run extends ClientRun {
     this.begin(kind, `${key} at ${first}`);
     const { network } = this.world;
     if (kind === 'late request') network.link(host, first).detour(LATE_MS);
+    else if (kind === 'lost result') network.link(first, host).cut();
     else network.link(first, host).detour(LATE_MS);
     if (kind === 'late stream') this.#delayStreams(first);
     if (kind === 'late answer') await this.#writeMeanwhile(db, key, isSerial);
     else if (kind === 'two writes') await this.#writeTwice(db, key);
     else if (kind === 'late verdict') await this.#failAndWrite(db, key);
-    else if (kind === 'late result') await this.#change(db, key);
+    else if (kind === 'lost result') await this.#change(db, key);
     else await this.#writeAfterwards(db, key);
     await this.settle(db.close());
   }
