@@ -56,9 +56,10 @@ export class CallOrder {
 
   /**
    * The connection on which a call may leave now, or undefined if it must wait. `chosen` is the one that it would take alone. One
-   * that `isHurried` follows calls of any kind, at the price that those are not repeated.
+   * that is `hurried` follows calls of any kind, at the price that those are not repeated. So does a plain `add`, which waits for
+   * no dead node, but a read before it may be repeated and see it.
    */
-  admit(call: Place, chosen: Link, isHurried = false): Link | undefined {
+  admit(call: Place, chosen: Link, haste?: 'hurried' | 'add'): Link | undefined {
     let link: Link | undefined;
     let seals = false;
     for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
@@ -67,8 +68,8 @@ export class CallOrder {
       if (ahead === undefined) continue;
       // Nothing new follows a repeat.
       if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return undefined;
-      seals ||= !mayFollow(ahead, call);
-      if ((seals && !isHurried) || (link !== undefined && link !== ahead.link)) return undefined;
+      seals ||= !mayFollow(ahead, call) && !(haste === 'add' && ahead.kind === Kind.read);
+      if ((seals && haste === undefined) || (link !== undefined && link !== ahead.link)) return undefined;
       link = ahead.link as Link;
     }
     if (seals && link === chosen) sealEarlier(call);

@@ -47,7 +47,7 @@ import type { Statistics } from './statistics.js';
 const PROBE_TIMEOUT_MS = 10_000;
 /** After this share of its time, a write stops waiting for calls of another kind. Each of those may cost a round trip. */
 const HURRIED_SHARE = 0.25;
-/** A plain add waits no longer than this for reads and serial adds, since those may be waiting for a majority. */
+/** A plain add waits no longer than this for calls that it cannot follow, since those may be waiting for a majority. */
 const PLAIN_ADD_WAIT_MS_MAX = 100;
 
 /** The dependencies and callbacks that the client passes to its dispatcher. */
@@ -409,7 +409,8 @@ export class Dispatcher implements OperationHandler {
     }
     const beganAtMs = operation.deadlineAt - operation.timeoutMs;
     const isHurried = this.turn.nowMs() - beganAtMs >= HURRIED_SHARE * operation.timeoutMs;
-    const link = place === undefined ? chosen : operations.order.admit(place, chosen, isHurried);
+    const haste = isPlainAdd(operation) ? 'add' : isHurried ? 'hurried' : undefined;
+    const link = place === undefined ? chosen : operations.order.admit(place, chosen, haste);
     if (place === undefined || link !== undefined) operations.sendOrQueue(operation, link ?? chosen);
     else if (passesStranded(place)) {
       operations.order.end(place, 'none');
