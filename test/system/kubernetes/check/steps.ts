@@ -137,7 +137,7 @@ export class Steps {
     const mended = Object.entries({ ...values, config: {} }).map(
       ([name, value]) => `--set-json=${name}=${JSON.stringify(value)}`,
     );
-    await this.#namespace.helm('upgrade', 'memdb', CHART, ...mended, '--wait', '--timeout=10m');
+    await this.#namespace.helm('upgrade', 'memdb', CHART, ...mended);
     await this.#settled();
   }
 
