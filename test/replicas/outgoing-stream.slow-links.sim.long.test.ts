@@ -48,7 +48,7 @@ test('a value that takes ten seconds over a slow link arrives at every replica',
 test('a client can spend ten seconds uploading a value over a slow link, yet still detects a dead node', async (t) => {
   const { world, cluster } = running();
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
-  const db = createClient({ ports: world.createPorts('client'), seeds, key: TEST_KEYS.client });
+  const db = createClient({ ports: world.createPorts('client'), seeds, key: TEST_KEYS.client, repeatWrites: false });
   const settle = <T>(promise: Promise<T>): Promise<T> => world.settle(promise, world.nowMs + 60_000);
   await settle(db.ready());
   for (const name of cluster.names) world.network.link('client', name).clog(BYTES_PER_MS);

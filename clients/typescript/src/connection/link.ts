@@ -44,6 +44,7 @@ import {
 } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, type OperationLink, OperationList } from '../request/operation.js';
+import { PROBE } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import { Alarm } from './alarm.js';
 import type { HandshakeTimeouts } from './handshake-timeouts.js';
@@ -178,6 +179,8 @@ export class Link implements ConnectionHandler, OperationLink {
   #refusals = 0;
   #isFlushPlanned = false;
   #bufferedReads = 0;
+  /** The unanswered probes. They say nothing about the node's load, so they are kept out of the send window and the back-off. */
+  #probes = 0;
   /** The operation whose reply is being read. */
   #replying: Operation | undefined = undefined;
   #failure: MemDbError | undefined = undefined;
@@ -351,7 +354,7 @@ export class Link implements ConnectionHandler, OperationLink {
 
   /** Handles an `overloaded` answer: shrinks the send window and, if nothing else is in flight, pauses sending. */
   onOverloaded(): void {
-    const { inFlight } = this.pending;
+    const inFlight = this.pending.inFlight - this.#probes;
     this.window.onOverloaded(inFlight);
     if (inFlight > 0 || this.#backoffTimer.isRunning) return;
     const pauseMs = backoffMs(this.#refusals++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#context.ports.random);
@@ -361,6 +364,7 @@ export class Link implements ConnectionHandler, OperationLink {
   /** Stops waiting for the reply to this operation. */
   abandon(operation: Operation): void {
     this.pending.abandon(operation.correlation);
+    if (operation.prepared === PROBE) this.#probes--;
     this.#onAbandoned();
   }
 
@@ -464,7 +468,9 @@ export class Link implements ConnectionHandler, OperationLink {
       return;
     }
     const operation = this.pending.match(frameCorrelation(view, frame));
-    this.window.onAnswer(this.pending.cost, this.queue.length > 0);
+    const isProbe = operation?.prepared === PROBE;
+    if (isProbe) this.#probes--;
+    else this.window.onAnswer(this.pending.cost, this.queue.length > 0);
     if (operation === undefined) {
       if (this.pending.wasAbandoned) return;
       throw new ProtocolError('bad-request', frame, 'a reply that matches no request');
@@ -473,7 +479,7 @@ export class Link implements ConnectionHandler, OperationLink {
     if (operation.opcode !== opcode || (flags & Flag.reply) === 0) {
       throw new ProtocolError('bad-request', frame, 'a reply of another kind than the request');
     }
-    if ((flags & Flag.error) === 0) this.#onSuccessfulReply(operation, end - frame);
+    if ((flags & Flag.error) === 0 && !isProbe) this.#onSuccessfulReply(operation, end - frame);
     this.#context.dispatcher.reply(operation, this, bytes, view, frame, end);
     this.#replying = undefined;
     if (frameEpoch(view, frame) > session.epoch) this.#context.onStaleTopology(this);
@@ -523,7 +529,10 @@ export class Link implements ConnectionHandler, OperationLink {
   }
 
   #onRequestBuffered(operation: Operation, bytes: number): void {
-    const cost = operation.prepared?.isLongPoll === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
+    const isProbe = operation.prepared === PROBE;
+    if (isProbe) this.#probes++;
+    const cost =
+      isProbe || operation.prepared?.isLongPoll === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
     this.pending.recordWindowCost(operation.correlation, cost);
     operation.sentBytes = bytes;
     const isFirstBatch =
