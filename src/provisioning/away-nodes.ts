@@ -6,6 +6,7 @@ import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { isMissedBy, readStatuses } from './node-statuses.js';
 
 const PROBE_MS = 1000;
+const LAST_CALL_MS = 250;
 
 /** The nodes for which a command need not wait. */
 export interface AwayNodes {
@@ -26,7 +27,12 @@ export async function findAwayNodes(client: Client): Promise<AwayNodes> {
   const numbers = nodes.filter((node) => isMissedBy(first, node) && !statuses.some(({ number }) => number === node));
   if (numbers.length === 0) return NONE;
   const topology = await client.admin.topology(first.number, { timeoutMs: PROBE_MS }).catch(() => undefined);
-  return { numbers, advice: topology && adviceFor(topology, numbers, fenced) };
+  if (topology === undefined || adviceFor(topology, numbers, fenced) === undefined)
+    return { numbers, advice: undefined };
+  // The others' word is not enough for a refusal: a node that is cut off from them may only have answered after them.
+  const late = await Promise.all(numbers.map((node) => readStatuses(client, [node], LAST_CALL_MS)));
+  const silent = numbers.filter((_, at) => late[at].statuses.length === 0);
+  return { numbers: silent, advice: adviceFor(topology, silent, fenced) };
 }
 
 function adviceFor(topology: ClusterTopology, away: readonly number[], fenced: readonly number[]): string | undefined {
