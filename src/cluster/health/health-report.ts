@@ -7,6 +7,8 @@ export const DiskState = {
   hung: 2,
   /** A sync takes unusually long, but does not count as hung yet. */
   stalled: 3,
+  /** A sync will soon count as stalled, or would already if other disks were quicker. */
+  slow: 4,
 } as const;
 
 /** What a node says of itself, in the frame `vitals`. */

@@ -340,19 +340,18 @@ export class Health {
       silence.patience.fade(elapsedMs);
       const limitMs = Math.max(silentAfterMs, report?.isBusy === true ? silence.patience.ms : 0);
       const isPartner = sets.partners.has(link.number);
-      const isKept = isPartner && isDegraded && this.#isIndispensable(link.number);
+      const isKept = isPartner && isDegraded && this.#isIndispensable(link.number, reachable);
       silence.sweep(link, turn.nowMs, isWorking && isPartner, isKept ? Number.POSITIVE_INFINITY : limitMs);
     }
   }
 
-  /** Whether other replicas are lost, so that no partition which this node shares with a partner could do without it. */
-  #isIndispensable(partner: number): boolean {
-    const { sets, reachable } = this.#options;
-    return sets.sets.every(
+  /** Whether no partition that this node shares with a member could do without it, since too few other replicas are well. */
+  #isIndispensable(member: number, isWell: (other: number) => boolean): boolean {
+    return this.#options.sets.sets.every(
       ({ coordinates, members, majority }) =>
         !coordinates ||
-        !members.includes(partner) ||
-        members.filter((one) => one !== partner && reachable(one)).length < majority,
+        !members.includes(member) ||
+        members.filter((one) => one !== member && isWell(one)).length < majority,
     );
   }
 
@@ -409,13 +408,18 @@ export class Health {
   }
 
   #judgeOwnDisk(): number {
-    const { store, sets, silentAfterMs } = this.#options;
-    const { preparingAfterMs, stalledAfterSilences, hungAfterMs } = THRESHOLDS;
+    const { self, store, sets, silentAfterMs } = this.#options;
+    const { preparingAfterMs, stalledAfterSilences, slowShare, hungAfterMs } = THRESHOLDS;
     const isPreparing = this.#logFile.stillMs(store.awaitsLogFile ? 0 : undefined, this.clock.nowMs) > preparingAfterMs;
     if (this.syncMs > hungAfterMs) return DiskState.hung;
     if (isPreparing) return DiskState.preparing;
-    const isStalled = this.syncMs >= Math.max(stalledAfterSilences * silentAfterMs, this.#syncPatience.ms);
-    return isStalled && capabilitiesOf(sets.format).quickSilence ? DiskState.stalled : DiskState.working;
+    const limitMs = Math.max(stalledAfterSilences * silentAfterMs, this.#syncPatience.ms);
+    if (this.syncMs < slowShare * limitMs || !capabilitiesOf(sets.format).quickSilence) return DiskState.working;
+    // When all disks slow down together, the first node to notice must not leave its work to the others.
+    const isQuick = (member: number): boolean => this.reportOf(member)?.disk !== DiskState.slow;
+    const isKept = ![...sets.partners].every(isQuick) && this.#isIndispensable(self, isQuick);
+    const isStalled = this.syncMs >= limitMs && (this.#own.disk === DiskState.stalled || !isKept);
+    return isStalled ? DiskState.stalled : DiskState.slow;
   }
 
   #measure(link: PeerLink, isReached: boolean): number {

@@ -48,6 +48,8 @@ export const THRESHOLDS = {
   preparingAfterMs: 500,
   /** A sync runs for so many times `cluster.silent_after`, and twice as long as recent ones: the node leaves its work to others. */
   stalledAfterSilences: 1.5,
+  /** After this share of that time the node reports its disk as slow, so that no partner counts on it to take over. */
+  slowShare: 0.66,
   /** It still runs: deletions and purges do without the node, and then the node is not ready. */
   hungAfterMs: 1500,
   unreadyAfterMs: 5000,

@@ -17,8 +17,8 @@ export const SILENCE_MUTANTS: readonly Mutant[] = [
     why: 'Keys stay with a proposer until its disk has hung for 1.5 s.',
     workload: 'silences',
     file: HEALTH,
-    find: 'return isStalled && ',
-    replace: 'return false && ',
+    find: 'return isStalled ? ',
+    replace: 'return false ? ',
   },
   {
     name: 'watch-awaits-stalled-log',
