@@ -31,7 +31,8 @@ function nodeBehind() {
       isInFlight: () => false,
       refuse: (_: SerialOperation, { code }: ReplyError) => state.refused.push(code),
     },
-    writes: { isInFlight: () => state.isPlainWriteHere, awaitsCompaction: () => false },
+    writes: { isInFlight: () => state.isPlainWriteHere },
+    store: { awaitsCompaction: false },
     forwarder: { requests: { hasConflictingRequest: () => state.isEarlierOneAtNode2 && state.proposer !== 2 } },
   } as unknown as KeyRouterOptions);
   const request = { target: { session: {} }, isForwarded: true, epoch: 2 } as Request;

@@ -45,6 +45,8 @@ export class BlockedClients {
   #sweeper: Timer | undefined;
   #polls = 0;
   #pollsWithoutLink = 0;
+  /** When a pop has last gone on without a silent peer. A key that was empty before may have been filled there. */
+  #skippedMs: number = Number.NEGATIVE_INFINITY;
   /** When a pop has last waited in vain for a peer's notifications. */
   #silenceMs: number = Number.NEGATIVE_INFINITY;
 
@@ -134,7 +136,7 @@ export class BlockedClients {
       });
       broker.whenCaughtUp((isByAll) => {
         timers.stop(timer);
-        if (!isByAll) this.#silenceMs = turn.nowMs;
+        if (!isByAll) this.#silenceMs = this.#skippedMs = turn.nowMs;
         resolve();
       });
     });
@@ -142,7 +144,7 @@ export class BlockedClients {
   readonly #trustedSinceMs = (): number => {
     const { turn, isFullyLinked } = this.#options;
     const hearsAll = isFullyLinked() && turn.nowMs - this.#silenceMs > SILENT_PEER_MS;
-    return turn.nowMs - (hearsAll ? TRUSTED_MS : TRUSTED_WITHOUT_LINK_MS);
+    return Math.max(this.#skippedMs, turn.nowMs - (hearsAll ? TRUSTED_MS : TRUSTED_WITHOUT_LINK_MS));
   };
 
   #waitedKey(type: number, group: string | undefined, prefix: string, name: string, isAtomic: boolean): WaitedKey {
