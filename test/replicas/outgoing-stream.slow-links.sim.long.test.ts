@@ -11,9 +11,9 @@ import { TEST_KEYS } from '../harness/support/test-keys.js';
 const MIB = 1024 * 1024;
 const BYTES_PER_MS = 200;
 
-function running(): { readonly world: SimWorld; readonly cluster: SimCluster } {
+function running(windowBytes = 65_536): { readonly world: SimWorld; readonly cluster: SimCluster } {
   const world = new SimWorld(1);
-  world.network.behaviour.windowBytes = 65_536;
+  world.network.behaviour.windowBytes = windowBytes;
   const cluster = new SimCluster(world, { nodes: 3, valueBytesMax: 2 * MIB, segmentBytes: 4 * MIB });
   cluster.start();
   cluster.awaitReady();
@@ -230,7 +230,8 @@ test('the Paxos round timeout of a busy key returns to normal once disks are fas
 });
 
 test('a Paxos round that deletes an expired value ends, and does not hang, when its slow links break', (t) => {
-  const scene = running();
+  // A clogged link delivers a window at a time. Between larger ones the proposer would be silent, and another would delete the value.
+  const scene = running(8192);
   const contest = new Contest(scene);
   const { world, cluster } = scene;
   const pending = (): number =>
