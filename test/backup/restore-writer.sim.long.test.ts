@@ -193,7 +193,7 @@ test('a full cache comes back with its settings, which a client key only prints,
   await t.throwsAsync(lower.restore({ target }), { message: /database.32.max_memory is 1.00 MiB/ });
   const { shortfalls } = await lower.restore({ target, client: await lower.admin(), skipsSizeCheck: true });
   t.regex(`${shortfalls} ${lower.warnings}`, /evicts what exceeds 1.00 MiB.*keeps its own value.*max_memory 2MiB/s);
-  await t.throwsAsync(new BackupStage(4, { memoryBytesMax: 3 * MIB }).restore({ target }), {
+  await t.throwsAsync(new BackupStage(4, { memoryBytesMax: 2.75 * MIB }).restore({ target }), {
     message: /databases that evict would hold/,
   });
 });
