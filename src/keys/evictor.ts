@@ -84,6 +84,11 @@ const PARTITION_SWITCH_COST_SLOTS = 16;
  */
 const THRESHOLD_DECREASE_FRACTION = 0.05;
 const THRESHOLD_INCREASE_FRACTION = 0.001;
+/**
+ * The threshold is not lowered to more than this fraction of `max_memory` below what is held. Eviction is behind then, as while
+ * large collections wait for their turns, and would later remove too much.
+ */
+const EVICTION_BACKLOG_FRACTION = 0.2;
 /** The replicas take turns to evict a collection that is above this fraction of `max_memory`, and above their share. */
 const LARGE_COLLECTION_FRACTION: number = 1 / 256;
 /** The length of such a turn. Its second half is left for the round, and for the reports that the memory is free. */
@@ -217,8 +222,10 @@ export class Evictor {
       this.#ticksWithWaitingWrites < WRITE_WAIT_TICKS_MAX ? this.#options.expiry.reclaimableBytes : 0;
     const tooMuch = store.accountedBytes - this.#reclaimableExpiredBytes - max * EVICTION_HIGH_USAGE_FRACTION;
     if (tooMuch > 0) {
+      const behindBytes = store.candidates.heldBytes - this.#reclaimableExpiredBytes - max * EVICTION_BACKLOG_FRACTION;
       this.#evictionThresholdBytes = Math.max(
         max * EVICTION_CEILING_MIN_FRACTION,
+        Math.min(this.#evictionThresholdBytes, behindBytes),
         this.#evictionThresholdBytes - tooMuch * THRESHOLD_DECREASE_FRACTION,
       );
     } else if (store.accountedBytes < max * EVICTION_LOW_USAGE_FRACTION) {
