@@ -239,8 +239,10 @@ export class ApplicationLimits {
     const { store, turn } = this.#options;
     const purged = store.applications.isPurgeBlocked ? 0 : tally.deleted.total;
     const forgotten = tally.needsForgetting ? tally.forgettable.total : 0;
+    // A running limiter expires again and again, so counters promise no more room than they take.
+    const ending = turn.nowMs - tally.expiredCounterFoundMs < EXPIRING_FOR_MS ? tally.expiringCounters.total : 0;
     // Extrapolates from this node's partitions to the cluster.
-    const freed = ((purged + forgotten) * this.#usage.usedBy(tally)) / Math.max(1, tally.total);
+    const freed = ((purged + forgotten + ending) * this.#usage.usedBy(tally)) / Math.max(1, tally.total);
     const isExpiring = turn.nowMs - tally.expiredFoundMs < EXPIRING_FOR_MS;
     if (isExpiring || this.#unevictableBytes(tally) - freed < tally.application.limitBytes) return APPLICATION_FULL;
     const isSure = this.#usage.isReplicaOfAll || this.#repeated.confirms(hash, turn.nowMs);

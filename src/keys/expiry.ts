@@ -88,10 +88,10 @@ export class Expiry {
     for (const record of store.expired.scanForExpired(slots + earned, turn.wallMs)) {
       const { segment, offset, bytes } = record;
       const owner = store.applications.ownerOfRecord(segment.view, offset);
-      if (owner !== undefined) owner.expiredFoundMs = turn.nowMs;
+      const isCounter = segment.kindAt(offset) > RecordKind.serial;
+      if (owner !== undefined) owner[isCounter ? 'expiredCounterFoundMs' : 'expiredFoundMs'] = turn.nowMs;
       const isWanted =
-        (isShort &&
-          (segment.kindAt(offset) > RecordKind.serial ? isPurgeBlocked() : bytes > EARLY_DELETION_THRESHOLD_BYTES)) ||
+        (isShort && (isCounter ? isPurgeBlocked() : bytes > EARLY_DELETION_THRESHOLD_BYTES)) ||
         (isWatched && segment.kindAt(offset) === RecordKind.serial) ||
         (owner !== undefined && (owner.isHalfFull || isPurgeBlocked()));
       if (!isWanted) continue;

@@ -10,7 +10,7 @@ function ticksUntilCounted(entriesMax: number): number {
   const world = new StorageWorld(1, { durability: 'none', entriesMax });
   for (let key = 1; key <= KEYS; key++) world.set(`key-${key}`, 'v', key, 1, 1000);
   const { store } = world;
-  const expiry = new Expiry({ store, turn: { wallMs: 2000 } } as ExpiryOptions);
+  const expiry = new Expiry({ store, turn: { wallMs: 2000 }, isPurgeBlocked: () => false } as ExpiryOptions);
   let ticks = 0;
   for (; store.expired.count !== KEYS && ticks < 1000; ticks++) expiry.tick();
   return ticks;

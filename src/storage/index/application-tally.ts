@@ -36,8 +36,9 @@ export class ApplicationTally extends PartitionSum {
   /** What relieves the application now (docs/design/applications.md#relief). Only its use in the whole cluster tells. */
   isHalfFull = false;
   needsForgetting = false;
-  /** When the scan last found an expired value of it, on the monotonic clock. */
+  /** When the scan last found an expired value of it, and an expired counter, on the monotonic clock. */
   expiredFoundMs: number = Number.NEGATIVE_INFINITY;
+  expiredCounterFoundMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(application: WireApplication, partitions: number) {
     super(partitions);
