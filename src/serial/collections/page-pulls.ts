@@ -84,6 +84,8 @@ const OFFERED_AGAIN_MS = 5000;
 interface KeyPagePull {
   readonly hash: number;
   wanted: IncompleteTree;
+  /** The sources that owe an answer. None is asked twice, since a slow link looks silent and would fill with copies. */
+  readonly awaited: Set<number>;
 }
 
 /**
@@ -95,6 +97,8 @@ export class MissingPageFetcher {
   /** `transfer.rate`, and the progress of a move. */
   pace: { allows(nowMs: number): boolean; spend(bytes: number): void } | undefined;
   fetchedBytes = 0;
+  /** The hashes of the keys whose pulls wait until it is known whether an outdated copy can make room. */
+  readonly awaitingRoom: Set<number> = new Set();
   readonly #options: MissingPageFetcherOptions;
   /** The keys whose missing pages are being fetched, by key hash. */
   readonly #pulls: Map<number, KeyPagePull> = new Map();
@@ -170,7 +174,7 @@ export class MissingPageFetcher {
    */
   #mustWait(hash: number): boolean {
     const { sets, store, turn, reachable } = this.#options;
-    if (store.delaysReplication) return true;
+    if (store.delaysReplication || this.awaitingRoom.has(hash)) return true;
     const set = sets.ofHash(hash);
     if (set.coordinates || store.isShortOfMemory || this.pace?.allows(turn.nowMs) !== false) return false;
     const alive = set.members.reduce((mask, member, at) => (reachable(member) ? mask | (1 << at) : mask), 0);
@@ -195,7 +199,7 @@ export class MissingPageFetcher {
     const isAgain =
       pull !== undefined && pull.wanted.sources.length !== 0 && Buffer.compare(pull.wanted.root, wanted.root) === 0;
     if (pull !== undefined) pull.wanted = isAgain ? { ...wanted, sources: pull.wanted.sources } : wanted;
-    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted });
+    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted, awaited: new Set() });
     const { nowMs } = this.#options.turn;
     if (wanted.isOwn && this.#pulls.has(hash) && !this.#lacking.has(hash))
       this.#lacking.set(hash, { hash, sinceMs: nowMs, knownMs: nowMs });
@@ -231,18 +235,24 @@ export class MissingPageFetcher {
     }
     const member = this.#answeringSourceOf(pull) ?? wanted.sources[0];
     wanted.sources.unshift(...wanted.sources.splice(wanted.sources.indexOf(member), 1));
-    const body = encodePageList({ hash, pages: absent.map((name) => ({ name, body: '' })) });
     this.#fetching.set(pull, member);
+    if (pull.awaited.has(member)) return;
+    pull.awaited.add(member);
+    const body = encodePageList({ hash, pages: absent.map((name) => ({ name, body: '' })) });
     links[member]?.requests.ask(Opcode.pageFetch, body, FETCH_TERMS, (answer) => {
-      if (this.#fetching.get(pull) !== member) return;
+      pull.awaited.delete(member);
+      const isLatest = this.#fetching.get(pull) === member;
+      if (!isLatest && this.#pulls.get(hash) !== pull) return;
       const isSourceGood = answer !== undefined && this.#onPages(hash, answer);
+      if (!isLatest) return;
       this.#fetching.delete(pull);
       if (!isSourceGood && wanted.sources[0] === member) wanted.sources.shift();
     });
   }
 
-  #answeringSourceOf({ wanted }: KeyPagePull): number | undefined {
-    return wanted.sources.find((member) => this.#isConnectedTo(member) && !this.#options.health.isSilent(member));
+  #answeringSourceOf({ wanted, awaited }: KeyPagePull): number | undefined {
+    const { health } = this.#options;
+    return wanted.sources.find((one) => !awaited.has(one) && this.#isConnectedTo(one) && !health.isSilent(one));
   }
 
   #storeDeferredPaxosState(hash: number, { relayed }: IncompleteTree): void {

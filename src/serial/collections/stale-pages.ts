@@ -30,6 +30,7 @@ export interface StalePagesOptions {
   readonly sets: ReplicaSets;
   readonly store: Store;
   readonly telemetry: Telemetry;
+  readonly pulls: { readonly awaitingRoom: Set<number> };
   readonly links: readonly (PeerLink | undefined)[];
   /** Whether this node runs a round of the key, which may need pages that no other node has yet. */
   readonly isProposing: (hash: number) => boolean;
@@ -55,7 +56,7 @@ export class StalePages {
   }
 
   tick(nowMs: number): void {
-    const { store } = this.#options;
+    const { store, pulls, isProposing } = this.#options;
     const max = store.bounds.memoryBytesMax;
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
     if (store.liveBytes < SHORT_OF_MEMORY_SHARE * max) return;
@@ -67,7 +68,12 @@ export class StalePages {
     for (const { hash } of waiting) {
       if (this.#busy.has(hash)) continue;
       this.#busy.add(hash);
-      this.#dropOutdatedRoot(hash, () => this.#dropFreedPages(hash, 0));
+      // One replica could fill the memory with pages before a slower one has answered.
+      if (!isProposing(hash)) pulls.awaitingRoom.add(hash);
+      this.#dropOutdatedRoot(hash, () => {
+        pulls.awaitingRoom.delete(hash);
+        this.#dropFreedPages(hash, 0);
+      });
     }
   }
 
