@@ -184,8 +184,10 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
       const mayUse = kind !== 'viewer' && may(kind, isListing ? 'read' : need, name, database);
       const isShown = isListing ? text.includes(name) : !isRefused;
       t.is(isShown, mayUse, `${what} of ${name} by ${kind}: ${text}`);
-      if (need === 'list') t.is(isRefused, kind === 'viewer', what);
-      if (need === 'range') t.is(isRefused, kind === 'viewer' || !mayUseDatabase(kind, 0), what);
+      const readsNothing = kind === 'viewer' || !AREAS.some((area) => may(kind, 'read', `${area}k`, 0));
+      // A listing covers the other databases too.
+      const listsNothing = kind === 'viewer' || (readsNothing && mayUseDatabase(kind, 0));
+      if (isListing) t.is(isRefused, need === 'list' ? listsNothing : readsNothing, `${what} by ${kind}: ${text}`);
       if (isRefused) t.regex(text, /has no right to/, what);
       return isRefused;
     };

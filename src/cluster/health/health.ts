@@ -2,7 +2,6 @@ import { type BodyReader, capabilitiesOf, Opcode } from '@memdb/protocol';
 import { SWEEP_INTERVAL_MS } from '../../model/limits.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
-import type { ReplicaSets } from '../epochs/replica-sets.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { DiskState, decodeReport, encodeReport, type HealthReport } from './health-report.js';
 import { PauseAwareClock } from './pause-aware-clock.js';
@@ -28,7 +27,15 @@ export interface HealthOptions {
   readonly peers: PeerRecords;
   readonly links: readonly (PeerLink | undefined)[];
   readonly streams: readonly (Stream | undefined)[];
-  readonly sets: Pick<ReplicaSets, 'format' | 'partners' | 'sets'>;
+  readonly sets: {
+    readonly format: number;
+    readonly partners: ReadonlySet<number>;
+    readonly sets: readonly {
+      readonly coordinates: boolean;
+      readonly members: Uint16Array | readonly number[];
+      readonly majority: number;
+    }[];
+  };
   readonly store: Pick<Store, 'syncBeganMs' | 'awaitsLogFile' | 'lastLsn' | 'durableLsn' | 'isDiskFull'>;
   readonly turn: Turn;
   readonly reachable: (member: number) => boolean;

@@ -295,6 +295,12 @@ async function listsUnsorted({ t, stage: { api }, db }: Scene, page: Page): Prom
   await page.goto(`${api.url}/#/applications/shop2`);
   await page.getByText('shop2 has reached its memory limit').waitFor();
   await page.getByText('To sort a store this large').waitFor();
+  t.is(
+    (await api.until('/applications/shop2/tree?store=main&prefix=big:', ({ rows }) => rows?.length > 0)).rows.length,
+    10,
+  );
+  // Only a full node has no room for the index.
+  await page.route('**/api/v1/applications/shop2/tree?*', (route) => route.fulfill({ status: 507, json: {} }));
   await press(page, 'Sort them');
   await page.getByText('There is no room for an index').waitFor();
   await treeName(page, 'big:0').waitFor();

@@ -100,8 +100,9 @@ export class CallOrder {
     call.isStranded = false;
     for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
       const line = place.line as Line;
-      line.isDisturbed = --line.onTheirWay !== 0;
-      if (!line.isDisturbed) this.#wake(line.first);
+      const leavesGap = line.isDisturbed || call.isInDoubt || place.later?.call.link !== undefined;
+      line.isDisturbed = --line.onTheirWay !== 0 && leavesGap;
+      if (line.onTheirWay === 0) this.#wake(line.first);
     }
   }
 
@@ -185,7 +186,7 @@ export class CallOrder {
 
   readonly #run = (): void => {
     // It grows meanwhile.
-    for (const call of this.#due) if (call.waiting !== undefined) this.#onTurn(call.waiting);
+    for (const call of this.#due) if (call.waiting !== undefined) this.#onTurn(call.waiting as Operation);
     this.#due.length = 0;
   };
 }

@@ -278,8 +278,9 @@ export class Operations {
     if (place === undefined) return;
     this.order.end(place, error === undefined ? 'applied' : error.outcome === 'unknown' ? 'maybe' : 'none');
     if (place.overwritten === undefined) return;
-    for (const { operation, number } of place.overwritten) {
-      if (operation.number !== number) continue;
+    for (const earlier of place.overwritten) {
+      const operation = earlier.operation as Operation;
+      if (operation.number !== earlier.number) continue;
       if (error === undefined) this.succeed(operation, undefined);
       else this.fail(operation, operation.lastError ?? error);
     }
@@ -328,6 +329,12 @@ export class Operations {
       this.#enqueue(operation, queue, passesOthers && placesOf(operation).every(isFirst));
     } else if (operation.lastError !== undefined) {
       this.fail(operation, operation.lastError);
+    } else if (
+      operation.deadlineAt - this.turn.nowMs() < operation.timeoutMs - SHED_DELAY_MS / 2 &&
+      operation.place?.earlier
+    ) {
+      // It has waited behind a call that was shed, and would hold up the next in turn.
+      this.fail(operation, backlogError(link.node, queue.length));
     } else {
       this.detachFromLink(operation);
       operation.lastError = backlogError(link.node, queue.length);

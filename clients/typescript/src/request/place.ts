@@ -1,5 +1,4 @@
 import type { Key } from '../options.js';
-import type { Operation, OperationLink } from './operation.js';
 
 /**
  * The kinds of calls that `CallOrder` tells apart. `write` is a plain write, and `serial` any other write of a key. Calls that are
@@ -33,9 +32,14 @@ export class Line {
   }
 }
 
+/** An `Operation`, as far as a place knows it. */
+interface Pooled {
+  readonly number: number;
+}
+
 /** An earlier write that ends with a later one. It counts while its pooled object still has that `number`. */
 export interface Overwritten {
-  readonly operation: Operation;
+  readonly operation: Pooled;
   readonly number: number;
 }
 
@@ -51,9 +55,9 @@ export class Place {
   earlier: Place | undefined = undefined;
   later: Place | undefined = undefined;
   /** The connection on which the call was sent, or is queued. */
-  link: OperationLink | undefined = undefined;
+  link: object | undefined = undefined;
   /** The operation that waits for its turn. */
-  waiting: Operation | undefined = undefined;
+  waiting: Pooled | undefined = undefined;
   /** Whether an attempt was given up that may have been applied, or may yet be. */
   isInDoubt = false;
   /** Whether it cannot be repeated, and its node has gone silent. */
