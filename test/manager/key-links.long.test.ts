@@ -23,7 +23,6 @@ import {
   keyOf,
   keysOfAllKinds,
   may,
-  mayUseDatabase,
 } from '../harness/support/restricted-keys.js';
 import { realScripts } from '../redis/support/entry-points.js';
 
@@ -185,9 +184,7 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
       const isShown = isListing ? text.includes(name) : !isRefused;
       t.is(isShown, mayUse, `${what} of ${name} by ${kind}: ${text}`);
       const readsNothing = kind === 'viewer' || !AREAS.some((area) => may(kind, 'read', `${area}k`, 0));
-      // A listing covers the other databases too.
-      const listsNothing = kind === 'viewer' || (readsNothing && mayUseDatabase(kind, 0));
-      if (isListing) t.is(isRefused, need === 'list' ? listsNothing : readsNothing, `${what} by ${kind}: ${text}`);
+      if (isListing) t.is(isRefused, need === 'list' ? kind === 'viewer' : readsNothing, `${what} by ${kind}: ${text}`);
       if (isRefused) t.regex(text, /has no right to/, what);
       return isRefused;
     };

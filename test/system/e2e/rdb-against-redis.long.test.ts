@@ -17,6 +17,7 @@ import { importEntries } from '../../../src/migrate/target/import-entries.js';
 import { DatabaseRange } from '../../../src/model/database-range.js';
 import { openScratchFile } from '../../../src/platform/disk/scratch-file.js';
 import { readPayload, writePayload } from '../../../src/rdb/payload.js';
+import { UNCHANGED } from '../../../src/redis/proposer/sent-commands.js';
 import { contentsOf, fillWithEveryType, hasCommand, LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';
 import { temporaryDirectory } from './memdb-process.js';
@@ -37,10 +38,12 @@ function respOf(reply: RespValue): string {
   return errorOf(reply) === undefined ? `+${textOf(reply)}\r\n` : `-${errorOf(reply)}\r\n`;
 }
 
-const inRedis = ([name, ...given]: CommandWords): CommandWords => [
-  textBytes(textOf(name).replace('memdb.xclaim', 'xclaim')),
-  ...given,
-];
+/** Redis has no versions of keys. Nobody else writes here, so one version serves, and a guard always holds. */
+function inRedis([name, ...given]: CommandWords): CommandWords[] {
+  if (textOf(name) === UNCHANGED) return [];
+  if (textOf(name) === 'memdb.versions') return [['eval', 'return {1}', '0'].map(textBytes)];
+  return [[textBytes(textOf(name).replace('memdb.xclaim', 'xclaim')), ...given]];
+}
 
 /** The options of an import into database 16, which the server at this port plays. */
 async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean) {
@@ -48,7 +51,7 @@ async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean)
   const connection = await RedisConnection.open(source.address, source);
   t.teardown(() => connection.close());
   const relayCommands = async (_key: unknown, commands: readonly CommandWords[]) => ({
-    replies: (await connection.pipeline(commands.map(inRedis))).map((reply) => textBytes(respOf(reply))),
+    replies: (await connection.pipeline(commands.flatMap(inRedis))).map((reply) => textBytes(respOf(reply))),
   });
   return {
     ...{ client: { relayCommands } as unknown as Client, call: connection.attempt, timeoutMs: 60_000, nowMs: Date.now },

@@ -55,5 +55,5 @@ test('the packed server and client work outside the checkout, as CommonJS, in a 
   t.regex(await (await fetch(`http://127.0.0.1:${port + 400}/`)).text(), /<title>MemDB<\/title>/);
   dev.signal('SIGINT');
   t.is((await dev.ended).code, 0);
-  t.regex((await run('npm', ['test'], { cwd: directory })).stdout, /pass 3\n/);
+  t.regex((await run('npm', ['test'], { cwd: directory })).stdout, /pass 4\n/);
 });
