@@ -135,6 +135,7 @@ export const Flag = {
   floor: 512,
   since: 1024,
   followedUpTo: 2048,
+  follows: 4096,
 } as const;
 
 /** How many replicas an operation waits for. */

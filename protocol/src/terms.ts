@@ -8,10 +8,10 @@ export const STAMP_WINDOW: number = 2 ** 18;
 /** A sender doubles the window whenever the clocks have passed a bound, up to this. It is below half of a node's lease. */
 export const STAMP_WINDOW_MAX: number = 2 ** 22;
 /** The most that terms add to a frame. */
-export const TERMS_BYTES_MAX = 32;
+export const TERMS_BYTES_MAX = 40;
 
 const NONE: number = Number.POSITIVE_INFINITY;
-const TERM_FLAGS: number = Flag.bound | Flag.floor | Flag.since | Flag.followedUpTo;
+const TERM_FLAGS: number = Flag.bound | Flag.floor | Flag.since | Flag.followedUpTo | Flag.follows;
 
 /**
  * The conditions under which one attempt of a write may take effect, so that it is safe to make another
@@ -26,6 +26,8 @@ export class Terms {
   since: number = NONE;
   /** Of a repeated serial write: it must not take effect after a later id of its session, up to this sequence number. */
   followedUpTo = 0;
+  /** Of a repeated serial write: it must not be evaluated before the id of its session with this sequence number. */
+  follows = 0;
 
   get isBounded(): boolean {
     return this.bound !== NONE;
@@ -38,7 +40,7 @@ export class Terms {
 
   clear(): void {
     this.bound = this.since = NONE;
-    this.floor = this.followedUpTo = 0;
+    this.floor = this.followedUpTo = this.follows = 0;
   }
 
   copyFrom(other: Terms): void {
@@ -46,6 +48,7 @@ export class Terms {
     this.floor = other.floor;
     this.since = other.since;
     this.followedUpTo = other.followedUpTo;
+    this.follows = other.follows;
   }
 
   /** Appends them to the last frame of `out`, which begins at `frame`. Hot path. */
@@ -54,6 +57,7 @@ export class Terms {
     if (this.floor !== 0) appendTerm(out, frame, Flag.floor, this.floor);
     if (this.since !== NONE) appendTerm(out, frame, Flag.since, this.since);
     if (this.followedUpTo !== 0) appendTerm(out, frame, Flag.followedUpTo, this.followedUpTo);
+    if (this.follows !== 0) appendTerm(out, frame, Flag.follows, this.follows);
   }
 
   /** Reads those of the frame `[frame, end)`, and returns the end of its body. Throws ProtocolError. Hot path. */
@@ -71,7 +75,8 @@ export class Terms {
       if (flag === Flag.bound) this.bound = term;
       else if (flag === Flag.floor) this.floor = term;
       else if (flag === Flag.since) this.since = term;
-      else this.followedUpTo = term;
+      else if (flag === Flag.followedUpTo) this.followedUpTo = term;
+      else this.follows = term;
     }
     return bodyEnd;
   }

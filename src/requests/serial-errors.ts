@@ -59,6 +59,11 @@ export const OVERTAKEN_BY_LATER_WRITE_ERROR: ReplyError = refusal(
   'not applied: its answer was lost with a node, and a later write of this connection to the key is applied already',
 );
 
+export const AHEAD_OF_EARLIER_WRITE_ERROR: ReplyError = refusal(
+  'overloaded',
+  'not applied: the write before it on this key was refused, or is still on its way',
+);
+
 export const VALUE_NOT_INTEGER_ERROR: ReplyError = refusal(
   'no-number',
   'the value is not a whole number of 64 bits in decimal digits, so nothing was added',

@@ -16,6 +16,7 @@ import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
 import { type Replies, type ReplyTarget, WRONG_TYPE, withOutcome } from '../requests/replies.js';
 import {
+  AHEAD_OF_EARLIER_WRITE_ERROR,
   APPLIED_BUT_RESULT_LOST_ERROR,
   OPERATION_CANCELLED_ERROR,
   OPERATION_FORGOTTEN_ERROR,
@@ -46,6 +47,7 @@ const ERROR_BY_RESULT_KIND = {
   'too-many-times': tooManyTimesError(REGISTER_TIMES_MAX),
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
+  early: AHEAD_OF_EARLIER_WRITE_ERROR,
   'past-bound': PAST_STAMP_BOUND,
   'second-effect': REPEAT_MAY_BE_SECOND_EFFECT,
 } as const;

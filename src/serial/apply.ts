@@ -121,7 +121,7 @@ function reuseProposedResult({ remembered }: ProposalDraft, { proposed, result }
  */
 function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { turn }: ApplyContext): boolean {
   const { remembered, head } = draft;
-  const { result, sequence } = operation;
+  const { result, sequence, terms } = operation;
   const index = sequence === 0 ? -1 : remembered.find(operation);
   if (index === -1) {
     if (isPlainWriteAlreadyApplied(draft, operation)) result.set('applied', sequence, operation.sessionLow);
@@ -130,6 +130,7 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
     } else if (remembered.hasFollowerOf(operation)) refuseBehindFollower(draft, operation);
+    else if (terms.follows !== 0 && remembered.find(operation, terms.follows) === -1) result.set('early', 0, 0);
     else return false;
   } else if (remembered.isAppliedAt(index)) setResultForRetryOfAppliedWrite(draft, operation, index);
   else if (remembered.outcomeAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);

@@ -79,8 +79,9 @@ export class DeduplicationList {
     }
   }
 
-  /** The index of the remembered operation that has the same id as the given one; -1 if there is none. */
-  find({ sequence, sessionLow, sessionHigh }: SerialOperation): number {
+  /** The index of the remembered operation with the id of the given one, or with another `sequence` of its session; or -1. */
+  find(operation: SerialOperation, sequence: number = operation.sequence): number {
+    const { sessionLow, sessionHigh } = operation;
     const view = this.#view;
     const low = sequence | 0;
     for (let at = 0, end = this.count * ENTRY_BYTES; at < end; at += ENTRY_BYTES) {

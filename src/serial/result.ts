@@ -11,6 +11,7 @@ import { Span } from '../model/span.js';
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
+ * - `early`: it was not evaluated, since the write that it follows has not arrived.
  * - `past-bound`, `second-effect`: a plain write was not applied, since its terms forbid that.
  * - `forgotten`: the state has forgotten whether it was applied.
  */
@@ -29,6 +30,7 @@ export type ResultKind =
   | 'result-lost'
   | 'cancelled'
   | 'overtaken'
+  | 'early'
   | 'past-bound'
   | 'second-effect'
   | 'forgotten';

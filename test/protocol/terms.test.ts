@@ -10,10 +10,10 @@ import {
 import test from 'ava';
 
 const HEADER = { opcode: Opcode.set, flags: 0, correlation: 1, deadlineMs: 0, counter: 0, epoch: 0 };
-const VALUES = { bound: 2 ** 52, floor: 2 ** 32 + 1, since: 0, followedUpTo: 7 };
+const VALUES = { bound: 2 ** 52, floor: 2 ** 32 + 1, since: 0, followedUpTo: 7, follows: 5 };
 
 test('any choice of terms is read back from the end of its frame', (t) => {
-  for (let choice = 0; choice < 16; choice++) {
+  for (let choice = 0; choice < 32; choice++) {
     const given = Object.entries(VALUES).filter((_, at) => (choice & (1 << at)) !== 0);
     const [terms, read, out] = [
       Object.assign(new Terms(), Object.fromEntries(given)),

@@ -85,6 +85,22 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'repeat-passes-refused-repeat',
+    why: 'A key takes the repeat of a serial write although the one before it has not arrived.',
+    workload: 'order',
+    file: `${CLIENT}/dispatch/dispatcher.js`,
+    find: 'predecessorOf(place)',
+    replace: '0',
+  },
+  {
+    name: 'early-failed-condition-counts',
+    why: 'The answer to a serial write that changed nothing counts although the write before it is still to be repeated.',
+    workload: 'order',
+    file: `${CLIENT}/calls/serial-call.js`,
+    find: 'isAheadOfWrite(this.place)',
+    replace: 'false',
+  },
+  {
     name: 'client-stays-at-silent-node',
     why: 'A client does not leave a node that answers no probe.',
     workload: 'lost-nodes',

@@ -1,7 +1,7 @@
 import type { MemDbError, OperationId } from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
 import type { Link } from '../connection/link.js';
-import { isFirst, isFollowed } from '../dispatch/call-order.js';
+import { isAheadOfWrite, isFirst, isFollowed } from '../dispatch/call-order.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { ClientPorts } from '../ports.js';
@@ -172,7 +172,7 @@ export class SerialCall<Result> implements SerialCaller {
     // V8 puts a function that is assigned straight to a property into its old generation, where it would keep the whole call.
     const resolve = (result: Result): void => {
       attempt.operation = undefined;
-      if (this.#attempts === 1) this.#onResult(result, false);
+      if (this.#attempts === 1) this.#onResult(result, false, attempt);
       else
         this.#afterAttempt(attempt, () => {
           const slow = isHedge ? this.#linkOfFollowers() : undefined;
@@ -247,9 +247,17 @@ export class SerialCall<Result> implements SerialCaller {
     this.#sendAttempt();
   }
 
-  #onResult(result: Result, isOvertaken: boolean): void {
+  /** `attempt` is given while the dispatcher is still ending it. */
+  #onResult(result: Result, isOvertaken: boolean, attempt?: Attempt): void {
     if (isOvertaken && isConditionFailure(result)) {
       this.#failIfNoAttemptInFlight();
+      return;
+    }
+    // The key does not remember this answer, so it could not keep the earlier write from passing it.
+    if (!this.#isRepeated && isAheadOfWrite(this.place) && isConditionFailure(result)) {
+      this.#stays++;
+      if (attempt === undefined) this.#sendAttempt();
+      else this.#afterAttempt(attempt, () => this.#sendAttempt());
       return;
     }
     this.#finishAndAbortAttempts('applied');

@@ -322,7 +322,7 @@ export class Link implements ConnectionHandler, OperationLink {
     write.sentAtCounter = this.#session.counter;
     terms.floor = place?.floor ?? 0;
     terms.since = place?.since ?? Number.POSITIVE_INFINITY;
-    terms.followedUpTo = 0;
+    terms.followedUpTo = terms.follows = 0;
     terms.bound = Math.max(write.sentAtCounter, terms.floor) + write.window;
     terms.appendTo(this.#out, start);
   }

@@ -68,6 +68,8 @@ export class CallOrder {
       if (ahead === undefined) continue;
       // Nothing new follows a repeat.
       if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return undefined;
+      // A repeat names only one call before it.
+      if (call.isInDoubt && call.kind === Kind.serial && call.sibling !== undefined) return undefined;
       seals ||= !mayFollow(ahead, call) && !(haste === 'add' && ahead.kind === Kind.read);
       if ((seals && haste === undefined) || (link !== undefined && link !== ahead.link)) return undefined;
       link = ahead.link as Link;
@@ -82,6 +84,7 @@ export class CallOrder {
   depart(call: Place, link: Link, sequence: number): void {
     if (call.line === undefined || call.link !== undefined) return;
     call.link = link;
+    call.sequence = sequence;
     for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
       const line = place.line as Line;
       line.onTheirWay++;
@@ -211,6 +214,11 @@ export function isFirst(call: Place | undefined): boolean {
   return true;
 }
 
+/** The sequence of the serial write that a repeated one must not pass; 0 if there is none. */
+export function predecessorOf({ earlier, isInDoubt }: Place): number {
+  return isInDoubt && earlier?.kind === Kind.serial ? earlier.call.sequence : 0;
+}
+
 /** Whether a later call has followed this one. */
 export function isFollowed(call: Place): boolean {
   for (let place: Place | undefined = call; place !== undefined; place = place.sibling)
@@ -224,6 +232,13 @@ export function isEarly(read: Place | undefined): boolean {
   for (let place = read; place?.kind === Kind.read; place = place.sibling)
     if (place.earlier !== undefined && !(place.line?.first?.kind === Kind.read && !place.line.first.isSealed))
       return true;
+  return false;
+}
+
+/** Whether a serial write that has changed nothing was answered before an earlier one, which may yet be repeated. */
+export function isAheadOfWrite(call: Place | undefined): boolean {
+  for (let place = call; place?.kind === Kind.serial && !place.call.isSealed; place = place.sibling)
+    if (place.earlier?.kind === Kind.serial && !place.earlier.isSealed) return true;
   return false;
 }
 

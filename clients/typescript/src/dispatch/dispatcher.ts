@@ -37,7 +37,7 @@ import { PROBE, type PreparedRequest, type Target } from '../request/prepared-re
 import { readReply } from '../request/reply-reader.js';
 import { isTooLateToRetry, mayRetry, retryDelayMs } from '../request/retry.js';
 import { Batches } from './batches.js';
-import { isEarly, isFirst, passesStranded } from './call-order.js';
+import { isEarly, isFirst, passesStranded, predecessorOf } from './call-order.js';
 import { inCallOrder } from './operation-pool.js';
 import { Operations, type OperationsContext, placesOf } from './operations.js';
 import type { Routes } from './routes.js';
@@ -378,7 +378,10 @@ export class Dispatcher implements OperationHandler {
       }
       // A follower names itself, so that a node which forwards it leaves the repeats to this client.
       const own = isFirst(place) ? 0 : (caller?.sequence ?? 0);
-      if (routes.takesTerms) operation.terms.followedUpTo = operations.order.followedUpTo(place) || own;
+      if (routes.takesTerms) {
+        operation.terms.followedUpTo = operations.order.followedUpTo(place) || own;
+        operation.terms.follows = predecessorOf(place);
+      }
     }
     this.#sendInTurn(operation, routes.pick(hash, skip + operation.skip));
   }

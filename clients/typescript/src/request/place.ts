@@ -56,6 +56,8 @@ export class Place {
   later: Place | undefined = undefined;
   /** The connection on which the call was sent, or is queued. */
   link: object | undefined = undefined;
+  /** Of a serial write that has left: the sequence of its id. */
+  sequence = 0;
   /** The operation that waits for its turn. */
   waiting: Pooled | undefined = undefined;
   /** Whether an attempt was given up that may have been applied, or may yet be. */

@@ -145,6 +145,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'ending-counters': [5],
   // The limits of the applications were never lifted, since no node ran at the end of the load.
   'large-rounds-inside': [1277118747],
+  // A node refused the repeat of a serial write, and took the repeat of the next one, which then changed nothing.
+  order: [792747560, 792747574],
 };
 
 /** The long tests run the last seed of these loads, and the extended tests all other seeds. */

@@ -124,7 +124,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   /** No key of a frame is a repeat. */
   @Override
   Terms termsOfWrite(long counter) {
-    return new Terms(counter + window, 0, Terms.NONE, 0);
+    return new Terms(counter + window, 0, Terms.NONE, 0, 0);
   }
 
   private void fail(Batch.Item item, MemDbException given) {

@@ -92,6 +92,7 @@ final class CallOrder {
     Line line = call.line;
     if (line == null || call.link != null) return;
     call.link = link;
+    call.sequence = sequence;
     line.onTheirWay++;
     if (call.kind == Place.Kind.SERIAL && call.number >= line.lastSerialNumber) {
       line.lastSerialNumber = call.number;

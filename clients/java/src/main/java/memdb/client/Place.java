@@ -32,6 +32,8 @@ final class Place {
   boolean isSealed;
   /** Whether it has left in the frame of a batch. */
   boolean isInFrame;
+  /** Of a serial write that has left: the sequence of its id. */
+  long sequence;
   Passed passed = Passed.NO;
   /** The rest is for plain writes. {@code floor} and {@code since} are the {@link Terms} of the next attempt. */
   byte[] key;
@@ -60,6 +62,16 @@ final class Place {
   /** Whether the answer to a read has come before the end of an earlier write, which may yet be repeated. */
   boolean isEarly() {
     return kind == Kind.READ && !isSealed && earlier != null && (line.first.kind != Kind.READ || line.first.isSealed);
+  }
+
+  /** The sequence of the serial write that this repeated one must not pass; 0 if there is none. */
+  long predecessor() {
+    return isInDoubt && isAheadOfWrite() ? earlier.sequence : 0;
+  }
+
+  /** Whether this is a serial write behind an unfinished one, which may yet be repeated. */
+  boolean isAheadOfWrite() {
+    return kind == Kind.SERIAL && !isSealed && earlier != null && earlier.kind == Kind.SERIAL && !earlier.isSealed;
   }
 
   /** Whether a call need not wait, since it would wait for a stranded one. */

@@ -189,6 +189,12 @@ final class SerialCall<T> extends Call<T> {
       failIfAlone();
       return;
     }
+    // The key does not remember this answer, so it could not keep the earlier write from passing it.
+    if (!isRepeated && !answer.isApplied() && place != null && place.isAheadOfWrite()) {
+      stays++;
+      sendCopy();
+      return;
+    }
     finish(CallOrder.Effect.APPLIED);
     answer.deliverTo(this);
   }

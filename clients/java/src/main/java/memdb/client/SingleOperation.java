@@ -41,7 +41,8 @@ final class SingleOperation<T> extends Operation<T> {
     if (place != null && lastError != null && endIfFollowed()) return;
     // A hedge has no place of its own, but must not pass the later writes either.
     if (caller != null && caller.place != null && routes.takesTerms) {
-      terms = new Terms(Terms.NONE, 0, Terms.NONE, operations.order.followedUpTo(caller.place, caller.sequence));
+      long followedUpTo = operations.order.followedUpTo(caller.place, caller.sequence);
+      terms = new Terms(Terms.NONE, 0, Terms.NONE, followedUpTo, caller.place.predecessor());
     }
     Link usual = routes.pick(hash, target.skip() + skip());
     Link shared = kind == Request.Kind.READ && place.isFirst() ? operations.sharedReads.pick(this, routes) : null;
@@ -112,6 +113,6 @@ final class SingleOperation<T> extends Operation<T> {
 
   @Override
   Terms termsOfWrite(long counter) {
-    return new Terms(Math.max(counter, place.floor) + window, place.floor, place.since, 0);
+    return new Terms(Math.max(counter, place.floor) + window, place.floor, place.since, 0, 0);
   }
 }

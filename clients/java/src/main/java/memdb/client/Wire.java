@@ -47,7 +47,8 @@ final class Wire {
   static final int FLAG_FLOOR = 512;
   static final int FLAG_SINCE = 1024;
   static final int FLAG_FOLLOWED_UP_TO = 2048;
-  static final int FLAGS_KNOWN = 31 | FLAG_BOUND | FLAG_FLOOR | FLAG_SINCE | FLAG_FOLLOWED_UP_TO;
+  static final int FLAG_FOLLOWS = 4096;
+  static final int FLAGS_KNOWN = 31 | FLAG_BOUND | FLAG_FLOOR | FLAG_SINCE | FLAG_FOLLOWED_UP_TO | FLAG_FOLLOWS;
 
   static final int OPTION_TTL = 1;
   static final int OPTION_SUBTRACT = 1;

@@ -152,7 +152,8 @@ final class FakeNode {
         frame.has(Wire.FLAG_BOUND) ? frame.body().u53() : Terms.NONE,
         frame.has(Wire.FLAG_FLOOR) ? frame.body().u53() : 0,
         frame.has(Wire.FLAG_SINCE) ? frame.body().u53() : Terms.NONE,
-        frame.has(Wire.FLAG_FOLLOWED_UP_TO) ? frame.body().u53() : 0);
+        frame.has(Wire.FLAG_FOLLOWED_UP_TO) ? frame.body().u53() : 0,
+        frame.has(Wire.FLAG_FOLLOWS) ? frame.body().u53() : 0);
   }
 
   private byte[] welcome(byte[] hello) {

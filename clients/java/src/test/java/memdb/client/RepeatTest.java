@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Test;
 /** Repeated writes and silent nodes, in a cluster of format 8. Its Lamport counter is 1000. */
 class RepeatTest extends WithFakeNodes {
   private static final long FIRST_BOUND = 1000 + Terms.WINDOW;
-  private static final Terms FIRST = new Terms(FIRST_BOUND, 0, Terms.NONE, 0);
-  private static final Terms REPEAT = new Terms(FIRST_BOUND + Terms.WINDOW, FIRST_BOUND, 1000, 0);
+  private static final Terms FIRST = new Terms(FIRST_BOUND, 0, Terms.NONE, 0, 0);
+  private static final Terms REPEAT = new Terms(FIRST_BOUND + Terms.WINDOW, FIRST_BOUND, 1000, 0, 0);
 
   private void connect(UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, 3);
@@ -123,7 +123,7 @@ class RepeatTest extends WithFakeNodes {
     CompletableFuture<Void> write = async.set("k", "v");
     cluster.counter = 5_000_000;
     asked(1).refuse(ErrorCode.CLOCK_AHEAD, Outcome.NOT_APPLIED);
-    write(1, "k=v", new Terms(5_000_000 + 2 * Terms.WINDOW, 0, Terms.NONE, 0)).confirm();
+    write(1, "k=v", new Terms(5_000_000 + 2 * Terms.WINDOW, 0, Terms.NONE, 0, 0)).confirm();
     result(write);
   }
 
@@ -255,11 +255,13 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
-  void aRepeatedSerialWriteNamesTheLastIdBehindIt() {
+  void aRepeatedSerialWriteNamesTheIdsAroundIt() {
     connect();
     CompletableFuture<?> first = async.set("k", "1", Consistency.SERIAL);
     CompletableFuture<?> last = async.set("k", "2", Consistency.SERIAL);
-    assertEquals(Terms.EMPTY, asked(1).terms());
+    FakeNode.Asked ahead = asked(1);
+    long sequence = ahead.counter();
+    assertEquals(Terms.EMPTY, ahead.terms());
     FakeNode.Asked behind = asked(1);
     assertEquals(behind.counter(), behind.terms().followedUpTo());
     behind.drop();
@@ -268,6 +270,7 @@ class RepeatTest extends WithFakeNodes {
     repeat.refuse(ErrorCode.ABORTED, Outcome.NOT_APPLIED);
     failure(ErrorCode.ABORTED, Outcome.NOT_APPLIED, first);
     FakeNode.Asked second = asked(2);
+    assertEquals(sequence, second.terms().follows());
     second.confirm();
     result(last);
   }
