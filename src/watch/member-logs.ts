@@ -49,6 +49,8 @@ export class MemberLogs {
   readonly #options: MemberLogsOptions;
   /** Members whose answer to a log query is overdue. They are not queried again until that answer arrives. */
   readonly #late: Set<number> = new Set();
+  /** Members that could not be asked, and have sent no page since. A node that has just started takes long for its first one. */
+  readonly #returning: Set<number> = new Set();
   /** By member: where its log ended in its last page, if watchers have followed it ever since. */
   readonly #ends: Map<number, number> = new Map();
 
@@ -68,7 +70,7 @@ export class MemberLogs {
 
   /**
    * Calls `done` with a page for each member, undefined for those that have not answered. Waits for all members, but
-   * only for a majority once the others have stalled, or after `LOG_STRAGGLER_TIMEOUT_MS`.
+   * only for a majority once the others have stalled or are just returning, or after `LOG_STRAGGLER_TIMEOUT_MS`.
    */
   pages({ namespace, prefixes, members, after }: LogsRequest, done: (pages: (LogNames | undefined)[]) => void): void {
     const { timers, turn, links, health } = this.#options;
@@ -80,6 +82,7 @@ export class MemberLogs {
     const beganMs = turn.nowMs;
     const isWorthAwaiting = (member: number): boolean => {
       const quietMs = turn.nowMs - Math.min(beganMs, links[member]?.heardMs ?? beganMs);
+      if (this.#returning.has(member) && this.#ends.has(member)) return false;
       return !health.isStalled(member) || (!this.#ends.has(member) && quietMs < FIRST_PAGE_WAIT_MS);
     };
     const finishIfReady = (): void => {
@@ -100,6 +103,8 @@ export class MemberLogs {
       if (after[index] === UNKNOWN_POSITION && !this.#late.has(member)) this.#ends.delete(member);
       const onPage = (page: LogNames | undefined): void => {
         awaited.delete(member);
+        if (page === undefined) this.#returning.add(member);
+        else this.#returning.delete(member);
         if (isOver) this.#late.delete(member);
         else if (page !== undefined) {
           pages[index] = page;

@@ -20,7 +20,7 @@ test('given a source file, the runner selects the tests named after it, or else 
       'test/system/e2e/export-import.long.test.ts',
     ),
   );
-  t.deepEqual(quick('src/watch/member-logs.ts'), quick('test/watch'));
+  t.deepEqual(quick('src/watch/watch-loop.ts'), quick('test/watch'));
 });
 
 test('given a folder, the runner selects each test file in exactly one of the three tiers', (t) => {
