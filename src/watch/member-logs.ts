@@ -24,6 +24,8 @@ import { UNKNOWN_POSITION } from './watch-tokens.js';
 const LOG_STRAGGLER_TIMEOUT_MS = 1000;
 /** The first watch waits so long even for a stalled member, since it gets a gap later if it begins without that log's end. */
 const FIRST_PAGE_WAIT_MS = 200;
+/** A member that returns is slow while it catches up, so nothing waits for its pages for this long. */
+const RETURN_MS = 2000;
 
 export interface MemberLogsOptions {
   readonly self: number;
@@ -49,8 +51,8 @@ export class MemberLogs {
   readonly #options: MemberLogsOptions;
   /** Members whose answer to a log query is overdue. They are not queried again until that answer arrives. */
   readonly #late: Set<number> = new Set();
-  /** Members that could not be asked, and have sent no page since. A node that has just started takes long for its first one. */
-  readonly #returning: Set<number> = new Set();
+  /** By member: when it last could not be reached. */
+  readonly #awayAtMs: Map<number, number> = new Map();
   /** By member: where its log ended in its last page, if watchers have followed it ever since. */
   readonly #ends: Map<number, number> = new Map();
 
@@ -82,7 +84,8 @@ export class MemberLogs {
     const beganMs = turn.nowMs;
     const isWorthAwaiting = (member: number): boolean => {
       const quietMs = turn.nowMs - Math.min(beganMs, links[member]?.heardMs ?? beganMs);
-      if (this.#returning.has(member) && this.#ends.has(member)) return false;
+      const isReturning = beganMs - (this.#awayAtMs.get(member) ?? Number.NEGATIVE_INFINITY) < RETURN_MS;
+      if (isReturning && this.#ends.has(member)) return false;
       return !health.isStalled(member) || (!this.#ends.has(member) && quietMs < FIRST_PAGE_WAIT_MS);
     };
     const finishIfReady = (): void => {
@@ -103,8 +106,6 @@ export class MemberLogs {
       if (after[index] === UNKNOWN_POSITION && !this.#late.has(member)) this.#ends.delete(member);
       const onPage = (page: LogNames | undefined): void => {
         awaited.delete(member);
-        if (page === undefined) this.#returning.add(member);
-        else this.#returning.delete(member);
         if (isOver) this.#late.delete(member);
         else if (page !== undefined) {
           pages[index] = page;
@@ -127,7 +128,7 @@ export class MemberLogs {
 
   /** Queries one member's log for changed keys; false if it cannot be asked now. `done` gets no page after a failure. */
   #query(member: number, request: LogNamesRequest, done: (page: LogNames | undefined) => void): boolean {
-    const { self, sets, pages, links, reachable } = this.#options;
+    const { self, sets, pages, links, turn, reachable } = this.#options;
     const { waits } = request;
     if (this.#late.has(member)) return false;
     if (member === self) {
@@ -137,7 +138,10 @@ export class MemberLogs {
       return true;
     }
     const link = links[member];
-    if (link?.isUp !== true || !reachable(member) || (link.features & Feature.watch) === 0) return false;
+    if (link?.isUp !== true || !reachable(member) || (link.features & Feature.watch) === 0) {
+      this.#awayAtMs.set(member, turn.nowMs);
+      return false;
+    }
     return link.requests.ask(Opcode.logNames, encodeLogNamesRequest(request), WHILE_REACHABLE, (answer) => {
       const counts = answer?.epoch === sets.epoch;
       if (!waits) done(counts ? decodeLogNames(answer.bytes, answer.view, answer.start, answer.end) : undefined);

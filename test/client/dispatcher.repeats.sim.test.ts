@@ -97,6 +97,37 @@ test('the plain add that is under way ends as unknown, and later calls on its co
     t.regex(await lost, /^timeout unknown/);
   }));
 
+test('a client does not return to a node that speaks, but does not hear it', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const { world } = cluster;
+    const first = await proposerOf(db, cluster, 'key');
+    const way = world.network.link(first, 'client');
+    way.detour(300);
+    const read = db.get('key', { consistency: 'serial' });
+    await pass(cluster, 5);
+    world.cut('client', first, { oneWay: true });
+    await read;
+    await pass(cluster, 400);
+    await t.notThrowsAsync(db.counter('hits').add(1n));
+  }));
+
+test('a client sends nothing to a node that has just returned, and uses it again later', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const { world } = cluster;
+    const first = await proposerOf(db, cluster, 'key');
+    const repeatsInPause = async () => {
+      world.pause(first);
+      await db.set('plain', 'value');
+      world.resume(first);
+      return db.stats.repeats;
+    };
+    world.reset('client', first);
+    while (db.stats.reconnects === 0) await pass(cluster, 10);
+    t.is(await repeatsInPause(), 0);
+    await pass(cluster, 2100);
+    t.is(await repeatsInPause(), 1);
+  }));
+
 test('a client whose counter is far behind loses one round trip, and no write', (t) =>
   withClient({}, async (db, cluster) => {
     for (const name of cluster.names) cluster.node(name).lamport?.observe(db.session.token + 2 * STAMP_WINDOW);

@@ -7,6 +7,7 @@ const EMPTY_PAGE = new Uint8Array(LOG_NAMES_HEAD_BYTES);
 
 function logsOfPeers() {
   const asked = new Map();
+  const turn = { nowMs: 0 };
   const links: { number: number; isUp: boolean }[] = [];
   for (const number of MEMBERS) {
     const ask = (...parameters: unknown[]) => asked.set(number, parameters.at(-1)).size > 0;
@@ -17,7 +18,7 @@ function logsOfPeers() {
     self: 1,
     sets: { epoch: 1 },
     timers: { start: () => ({}), stop: () => {} },
-    turn: { nowMs: 0 },
+    turn,
     links,
     health: { isStalled: () => false },
     reachable: () => true,
@@ -33,16 +34,19 @@ function logsOfPeers() {
     members.forEach(answer);
     return isOver;
   };
-  return { links, answer, endsWith };
+  return { links, turn, answer, endsWith };
 }
 
-test('a step waits for every member, but not for the first page of one that returns', (t) => {
-  const { links, answer, endsWith } = logsOfPeers();
+test('a step waits for every member, but not for one that has just returned', (t) => {
+  const { links, turn, answer, endsWith } = logsOfPeers();
   t.true(endsWith(2, 3, 4));
   links[4].isUp = false;
   t.true(endsWith(2, 3));
   links[4].isUp = true;
   t.true(endsWith(2, 3));
   answer(4);
+  t.true(endsWith(2, 3));
+  answer(4);
+  turn.nowMs = 2000;
   t.false(endsWith(2, 3));
 });

@@ -179,7 +179,7 @@ export class SerialCall<Result> implements SerialCaller {
           this.#onResult(result, isOriginal && this.#isRepeated);
           if (slow === undefined) return;
           slow.isUnavailable = true;
-          dispatcher.leave(slow);
+          dispatcher.avoidance.leave(slow);
         });
     };
     const reject = (error: MemDbError): void => {

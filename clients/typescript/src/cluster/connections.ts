@@ -235,6 +235,10 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#finishConnectIfAllNodesTried();
   }
 
+  onReturned(link: Link): void {
+    this.#dispatcher.avoidance.onReturned(link);
+  }
+
   onDown(node: NodeEntry, error: MemDbError, wasUp: boolean): void {
     if (this.#isClosed) return;
     this.#dialError = node.lastError = error;

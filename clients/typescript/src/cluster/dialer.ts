@@ -11,6 +11,8 @@ const REDIAL_MAX_MS = 2000;
 const STABLE_CONNECTION_MS = 1000;
 
 export interface DialerEvents {
+  /** Called before `onUp` if the node has been down. */
+  onReturned(link: Link): void;
   onUp(node: NodeEntry, link: Link, isFirst: boolean): void;
   onDown(node: NodeEntry, error: MemDbError, wasUp: boolean): void;
   /** Called when a connection with another access key has come up, before `onUp`, or has failed to. */
@@ -161,6 +163,7 @@ export class Dialer implements LinkOwner {
     this.#isRefused = false;
     this.#upLink = link;
     this.#servedLink = link;
+    if (formerKeyNumber !== undefined && this.#node.lastError !== undefined) this.#events.onReturned(link);
     this.#node.add(link);
     if (link.keyNumber !== (formerKeyNumber ?? 0)) this.#events.onReplacementEnded(true);
     // The key was changed during the handshake.

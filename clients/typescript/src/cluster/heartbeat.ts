@@ -76,7 +76,7 @@ export class Heartbeat {
   #checkLinkLiveness(link: Link): void {
     const pulse = this.#pulses.get(link) ?? { chunks: -1, pushedBytes: 0, silentBeats: 0 };
     this.#pulses.set(link, pulse);
-    if (link.isUnavailable) this.#dispatcher.reconsider(link);
+    if (link.isUnavailable) this.#dispatcher.avoidance.reconsider(link);
     const { pushedBytes } = link;
     // While a node receives a long value over a slow link, it cannot answer the ping that is queued after it.
     const isReceiving = pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes;

@@ -149,7 +149,7 @@ export class Link implements ConnectionHandler, OperationLink {
   chunks = 0;
   /** True if the node has sent nothing for a while although a reply is due. Any received data clears it. */
   isSilent = false;
-  /** Whether the node has lately said that it cannot serve. Other replicas are tried first. */
+  /** Whether the node has been away, or has said that it cannot serve. Other replicas are tried first until it takes a probe. */
   isUnavailable = false;
   /** Whether requests wait for the answer to a ping, since the connection may have ended while the program stood. */
   isInDoubt = false;

@@ -36,15 +36,14 @@ import { Kind, type Line, type Place } from '../request/place.js';
 import { PROBE, type PreparedRequest, type Target } from '../request/prepared-request.js';
 import { readReply } from '../request/reply-reader.js';
 import { isTooLateToRetry, mayRetry, retryDelayMs } from '../request/retry.js';
+import { Avoidance } from './avoidance.js';
 import { Batches } from './batches.js';
 import { isEarly, isFirst, passesStranded, predecessorOf } from './call-order.js';
 import { inCallOrder } from './operation-pool.js';
-import { Operations, type OperationsContext, placesOf } from './operations.js';
+import { isPlainAdd, Operations, type OperationsContext, placesOf } from './operations.js';
 import type { Routes } from './routes.js';
-import { SilenceWatch } from './silence-watch.js';
 import type { Statistics } from './statistics.js';
 
-const PROBE_TIMEOUT_MS = 10_000;
 /** After this share of its time, a write stops waiting for calls of another kind. Each of those may cost a round trip. */
 const HURRIED_SHARE = 0.25;
 /** A plain add waits no longer than this for calls that it cannot follow, since those may be waiting for a majority. */
@@ -78,6 +77,7 @@ export class Dispatcher implements OperationHandler {
   /** The number of cluster resets seen: how often the client's diskless cluster has restarted without its data. */
   era = 0;
   readonly operations: Operations;
+  readonly avoidance: Avoidance;
   readonly turn: Turn;
   readonly checkForPause: () => void;
   readonly #context: DispatcherContext;
@@ -85,7 +85,6 @@ export class Dispatcher implements OperationHandler {
   readonly #statistics: Statistics;
   readonly #random: Random;
   readonly #batches: Batches;
-  readonly #silence: SilenceWatch;
 
   constructor(context: DispatcherContext) {
     this.#context = context;
@@ -101,11 +100,13 @@ export class Dispatcher implements OperationHandler {
     );
     this.turn = this.operations.turn;
     this.#batches = new Batches(this.operations, context.scratch, (operation) => this.dispatch(operation));
-    this.#silence = new SilenceWatch({
+    this.avoidance = new Avoidance({
       ports: context.ports,
       silentAfterMs: context.settings.silentAfterMs,
-      probe: (link, done) => this.sendInternalRequest(link, PROBE, PROBE_TIMEOUT_MS, () => done(), done),
-      leave: (link) => this.leave(link),
+      operations: this.operations,
+      routes: () => this.routes,
+      probe: (link, timeoutMs, done) => this.sendInternalRequest(link, PROBE, timeoutMs, () => done(), done),
+      takeBack: (sent, unsent, errorOf) => this.#takeBack(sent, unsent, errorOf),
     });
   }
 
@@ -222,16 +223,7 @@ export class Dispatcher implements OperationHandler {
   }
 
   watch(link: Link): void {
-    if (this.routes?.takesTerms === true) this.#silence.watch(link);
-  }
-
-  /** Uses a node again that has said that it cannot serve: once it answers a probe, or on trial if it is too old for that. */
-  reconsider(link: Link): void {
-    const trust = (): void => {
-      link.isUnavailable = false;
-    };
-    if (this.routes?.takesTerms !== true) trust();
-    else if (link.canPing) this.sendInternalRequest(link, PROBE, PROBE_TIMEOUT_MS, trust, () => {});
+    this.avoidance.watch(link);
   }
 
   reply(operation: Operation, link: Link, bytes: Uint8Array, view: DataView, frame: number, end: number): void {
@@ -258,51 +250,8 @@ export class Dispatcher implements OperationHandler {
   }
 
   connectionLost(link: Link, sent: readonly Operation[], error: MemDbError): void {
-    this.#silence.forget(link);
+    this.avoidance.forget(link);
     this.#takeBack(sent, this.operations.takeQueued(link), (operation) => lostRequestError(operation, error));
-  }
-
-  /** Takes back from a node that is to be avoided what another node can do. Its connections stay open. */
-  leave(avoided: Link): void {
-    const { operations } = this;
-    for (const link of avoided.family) {
-      if (!avoided.main.isAvoided) return;
-      const open = link.pending.operations.filter(
-        (one): one is Operation => one !== undefined && this.#hasOtherNode(one),
-      );
-      const sent: Operation[] = [];
-      for (const operation of inCallOrder(open)) {
-        const caller = operation.prepared?.caller;
-        if (isTooLateToRetry(operation, this.turn.nowMs())) continue;
-        if (caller !== undefined) caller.onNodeLeft();
-        else if (operation.isRepeatable && this.#mayLeave(operation, link)) sent.push(operation);
-        else if (isPlainAdd(operation)) this.#strand(operation);
-      }
-      if (link.main.isSilent) for (const operation of sent) operation.leftLink ??= link;
-      const unsent = link.queue.filter((operation) => this.#hasOtherNode(operation));
-      for (const operation of unsent) operations.leaveQueue(operation);
-      link.abandonAll(sent, () =>
-        this.#takeBack(sent, unsent, ({ hasEffect }) =>
-          silentNodeError(link.address, hasEffect ? 'unknown' : 'not-applied'),
-        ),
-      );
-    }
-  }
-
-  /** If a node that it has left was alive, it would be given up at each node in turn. So it then stays for half of its time. */
-  #mayLeave({ leftLink, sentAtMs, timeoutMs }: Operation, link: Link): boolean {
-    return !link.main.isSilent || leftLink?.main.isSilent !== false || this.turn.nowMs() - sentAtMs >= timeoutMs / 2;
-  }
-
-  #hasOtherNode({ form, prepared, hash }: Operation): boolean {
-    const target = prepared?.target;
-    if (form === Form.own || target?.kind === 'node') return false;
-    const isOfKey = target === undefined || target.kind === 'owners';
-    return (isOfKey ? this.routes?.pick(hash, 0) : this.routes?.pickLinkForTarget(target, 1))?.isAvoided === false;
-  }
-
-  #strand(operation: Operation): void {
-    for (const place of placesOf(operation)) this.operations.order.strand(place);
   }
 
   /** Sends again or fails the operations that have left a connection: `sent` have no answer, and `unsent` were queued. */
@@ -514,7 +463,8 @@ export class Dispatcher implements OperationHandler {
     if (!isSilent && !isStuck) return;
     link.isSilent = true;
     link.main.isSilent = true;
-    if (!isQueued && !operation.isRepeatable && operation.prepared?.caller === undefined) this.#strand(operation);
+    if (!isQueued && !operation.isRepeatable && operation.prepared?.caller === undefined)
+      this.operations.strand(operation);
     if (operation.hasEffect || operation.form === Form.own) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
     if (!reliesOnOthers && !isStuck && operation.leftLink?.isSilent === false) return;
@@ -567,8 +517,4 @@ export class Dispatcher implements OperationHandler {
     if (isSent) operation.link?.abandon(operation);
     this.operations.fail(operation, error);
   }
-}
-
-function isPlainAdd({ place, prepared }: Operation): boolean {
-  return place?.kind === Kind.commuting && prepared?.caller === undefined;
 }

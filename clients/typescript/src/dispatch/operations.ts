@@ -163,6 +163,11 @@ export class Operations {
     }
   }
 
+  /** Lets later calls pass an operation that cannot be repeated, since its node has gone silent. */
+  strand(operation: Operation): void {
+    for (const place of placesOf(operation)) this.order.strand(place);
+  }
+
   /** Sends an operation, or queues it while its link is full. A single key must be in `KeyScratch` already. Hot path. */
   sendOrQueue(operation: Operation, main: Link): void {
     const { lane } = operation;
@@ -376,4 +381,8 @@ function isTooLateToWrite({ hasEffect, deadlineAt, timeoutMs }: Operation, nowMs
 export function placesOf({ part, place }: Operation): Place[] {
   if (part !== undefined) return part.indexes.flatMap((index) => part.batch.places[index] ?? []);
   return place === undefined ? [] : [place];
+}
+
+export function isPlainAdd({ place, prepared }: Operation): boolean {
+  return place?.kind === Kind.commuting && prepared?.caller === undefined;
 }

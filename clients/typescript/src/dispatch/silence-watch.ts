@@ -38,6 +38,8 @@ class Pulse {
   pushedBytes = 0;
   silentTicks = 0;
   isProbed = false;
+  /** Whether its node was left for this silence. What it says later does not prove that it hears the client again. */
+  isLeft = false;
   /** When it was last probed. */
   probedAtMs = 0;
   readonly pause: RecentPause = new RecentPause();
@@ -122,7 +124,7 @@ export class SilenceWatch {
     const pauseTicks = Math.max(pulse.pause.ticksAt(nowMs), this.#commonPause.ticksAt(nowMs));
     const travelTicks = Math.floor((2 * link.roundTripMs + bytes / BYTES_PER_MS) / tickMs);
     if (pulse.silentTicks >= Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS + travelTicks) {
-      link.isSilent = link.main.isSilent = true;
+      link.isSilent = link.main.isSilent = link.main.isUnavailable = pulse.isLeft = true;
       this.#options.leave(link);
     }
     const isIdle = hasLongPoll && nowMs - pulse.probedAtMs >= IDLE_TICKS * tickMs;
@@ -144,6 +146,8 @@ export class SilenceWatch {
     pulse.probedAtMs = sentAtMs;
     probe(link, (error) => {
       pulse.isProbed = false;
+      if (error === undefined && pulse.isLeft) link.main.isUnavailable = false;
+      pulse.isLeft = false;
       if (error === undefined) link.roundTripMs = Math.min(link.roundTripMs, ports.clock.monotonicMs() - sentAtMs);
       // The connection is in the middle of a reply.
       else if (error.code === 'unavailable') void Promise.resolve().then(() => leave(link));

@@ -90,7 +90,10 @@ final class Dialer implements Link.Owner {
   }
 
   private void serve() {
-    if (wasEverUp) engine.counts.reconnects++;
+    if (wasEverUp) {
+      engine.counts.reconnects++;
+      engine.dispatcher.silence.onReturned(link);
+    }
     wasEverUp = true;
     hasServed = true;
     isRefused = false;

@@ -14,6 +14,8 @@ final class SilenceWatch {
   private static final Request<Void> PROBE =
       new Request<>(Wire.PING, Request.Kind.OWN, new byte[] {Wire.PROBE_BYTE}, null, frame -> null);
   private static final int PROBE_TIMEOUT_MS = 10_000;
+  /** A node that is connected again is avoided for this long at least. */
+  private static final long RETURN_MS = 1000;
   /** Silence is counted in ticks, so that a pause of the program counts against no node. silentAfter has this many. */
   private static final int TICKS = 6;
   /** A node is probed when a request has waited for so many. It is left after the rest. */
@@ -49,6 +51,8 @@ final class SilenceWatch {
     private long pushedBytes;
     private int silentTicks;
     private boolean isProbed;
+    /** Whether its node was left for this silence. What it says later does not prove that it hears the client again. */
+    private boolean isLeft;
     private double probedAtMs;
     private final RecentPause pause = new RecentPause();
   }
@@ -82,11 +86,16 @@ final class SilenceWatch {
     link.silence.isWatched = false;
   }
 
-  /** Uses a node again that has said that it cannot serve: once it answers a probe, or on trial if it is too old. */
+  /** Keeps calls from a node that is connected again, since it is slow while it catches up. */
+  void onReturned(Link link) {
+    link.isUnavailable = engine.dispatcher.routes != null && engine.dispatcher.routes.takesTerms;
+  }
+
+  /** Uses an unavailable node again: once it answers a probe, or on trial if it is too old. */
   void reconsider(Link link) {
     Routes routes = engine.dispatcher.routes;
     if (routes == null || !routes.takesTerms) link.isUnavailable = false;
-    else if (link.takesPing()) {
+    else if (link.takesPing() && engine.loop.nowMs() >= link.readyAtMs + RETURN_MS) {
       engine.dispatcher.ask(link, PROBE, PROBE_TIMEOUT_MS,
           Receiver.soon(engine.loop, pong -> link.isUnavailable = false, error -> {}));
     }
@@ -118,6 +127,8 @@ final class SilenceWatch {
     double spareTicks = pulse.silentTicks - (Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS);
     if (spareTicks >= 0 && spareTicks >= travelTicks(link)) {
       link.isSilent = true;
+      link.isUnavailable = true;
+      pulse.isLeft = true;
       engine.dispatcher.leave(link);
     }
     boolean isIdle = link.hasLongPoll() && nowMs - pulse.probedAtMs >= IDLE_TICKS * tickMs;
@@ -144,9 +155,12 @@ final class SilenceWatch {
     pulse.probedAtMs = sentAtMs;
     engine.dispatcher.ask(link, PROBE, PROBE_TIMEOUT_MS, Receiver.soon(engine.loop, pong -> {
       pulse.isProbed = false;
+      if (pulse.isLeft) link.isUnavailable = false;
+      pulse.isLeft = false;
       link.roundTripMs = Math.min(link.roundTripMs, engine.loop.nowMs() - sentAtMs);
     }, error -> {
       pulse.isProbed = false;
+      pulse.isLeft = false;
       if (error.code() == ErrorCode.UNAVAILABLE) engine.dispatcher.leave(link);
     }));
   }
