@@ -26,7 +26,7 @@ export class Terms {
   since: number = NONE;
   /** Of a repeated serial write: it must not take effect after a later id of its session, up to this sequence number. */
   followedUpTo = 0;
-  /** Of a repeated serial write: it must not be evaluated before the id of its session with this sequence number. */
+  /** Of a serial write: it must not be evaluated before the id of its session with this sequence number. */
   follows = 0;
 
   get isBounded(): boolean {

@@ -130,7 +130,7 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
     } else if (remembered.hasFollowerOf(operation)) refuseBehindFollower(draft, operation);
-    else if (terms.follows !== 0 && remembered.find(operation, terms.follows) === -1) result.set('early', 0, 0);
+    else if (terms.follows !== 0 && isAheadOfPredecessor(draft, operation)) result.set('early', 0, 0);
     else return false;
   } else if (remembered.isAppliedAt(index)) setResultForRetryOfAppliedWrite(draft, operation, index);
   else if (remembered.outcomeAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
@@ -146,7 +146,11 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
   return true;
 }
 
-/** Its first attempt may have failed its condition. If that still fails, the client gets this answer and no error. */
+function isAheadOfPredecessor({ remembered, failedIds }: ProposalDraft, operation: SerialOperation): boolean {
+  return !failedIds.hasPredecessorOf(operation) && remembered.find(operation, operation.terms.follows) === -1;
+}
+
+/** A follower has found this write evaluated, so its first attempt changed nothing. If it still fails, the client gets that answer. */
 function refuseBehindFollower(draft: ProposalDraft, operation: SerialOperation): void {
   const { head, remembered } = draft;
   const { result, task } = operation;
@@ -317,9 +321,11 @@ function stampAndRememberWrite(
  * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record. Returns the index in
  * the deduplication list, or -1.
  */
-function rememberFailedRetry({ remembered, head }: ProposalDraft, operation: SerialOperation): number {
-  if (operation.sequence === 0 || !operation.isElsewhere) return -1;
-  return remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
+function rememberFailedRetry({ remembered, failedIds, head }: ProposalDraft, operation: SerialOperation): number {
+  if (operation.sequence === 0) return -1;
+  if (operation.isElsewhere) return remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
+  failedIds.onFailed(operation);
+  return -1;
 }
 
 /**

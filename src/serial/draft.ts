@@ -7,6 +7,7 @@ import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
+import { FailedIds } from './failed-ids.js';
 import { DeduplicationList } from './remembered-operations.js';
 import { PER_RESULT_VALUE_COPY_BYTES_MAX, type SerialResult } from './result.js';
 
@@ -19,6 +20,7 @@ export abstract class ProposalDraft {
   readonly head: SerialHead = new SerialHead();
   readonly value: Span = new Span();
   readonly remembered: DeduplicationList = new DeduplicationList();
+  readonly failedIds: FailedIds = new FailedIds();
   /** For a counter, the sums of the adds that went through Paxos. */
   parts: CounterParts = new Map();
   /** In a round with a bounded add: the sums of the plain adds, as far as this node has them. */
@@ -94,6 +96,7 @@ export abstract class ProposalDraft {
   #loadDeduplicationList(namespace: number, bytes: Uint8Array, view: DataView, at: number): void {
     const { head, remembered, value } = this;
     this.isWritten = false;
+    this.failedIds.beginProposal();
     this.endMs = head.expiresAtMs;
     this.#hasSharedValue = false;
     this.#isRegister = namespace === Namespace.counter;

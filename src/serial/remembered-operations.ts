@@ -84,7 +84,7 @@ export class DeduplicationList {
     const { sessionLow, sessionHigh } = operation;
     const view = this.#view;
     const low = sequence | 0;
-    for (let at = 0, end = this.count * ENTRY_BYTES; at < end; at += ENTRY_BYTES) {
+    for (let at = (this.count - 1) * ENTRY_BYTES; at >= 0; at -= ENTRY_BYTES) {
       if (view.getInt32(at, true) !== low || readCounter(view, at) !== sequence) continue;
       if (
         view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&

@@ -85,7 +85,7 @@ export class MemberLogs {
     const isWorthAwaiting = (member: number): boolean => {
       const quietMs = turn.nowMs - Math.min(beganMs, links[member]?.heardMs ?? beganMs);
       const isReturning = beganMs - (this.#awayAtMs.get(member) ?? Number.NEGATIVE_INFINITY) < RETURN_MS;
-      if (isReturning && this.#ends.has(member)) return false;
+      if (isReturning && after[members.indexOf(member)] !== UNKNOWN_POSITION) return false;
       return !health.isStalled(member) || (!this.#ends.has(member) && quietMs < FIRST_PAGE_WAIT_MS);
     };
     const finishIfReady = (): void => {

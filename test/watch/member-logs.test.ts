@@ -39,7 +39,6 @@ function logsOfPeers() {
 
 test('a step waits for every member, but not for one that has just returned', (t) => {
   const { links, turn, answer, endsWith } = logsOfPeers();
-  t.true(endsWith(2, 3, 4));
   links[4].isUp = false;
   t.true(endsWith(2, 3));
   links[4].isUp = true;

@@ -85,8 +85,8 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
-    name: 'repeat-passes-refused-repeat',
-    why: 'A key takes the repeat of a serial write although the one before it has not arrived.',
+    name: 'serial-write-passes-lost-one',
+    why: 'A key takes a serial write although the one before it has not arrived.',
     workload: 'order',
     file: `${CLIENT}/dispatch/dispatcher.js`,
     find: 'predecessorOf(place)',

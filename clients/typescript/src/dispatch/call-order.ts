@@ -68,7 +68,7 @@ export class CallOrder {
       if (ahead === undefined) continue;
       // Nothing new follows a repeat.
       if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return undefined;
-      // A repeat names only one call before it.
+      // It could name only one of the calls before it.
       if (call.isInDoubt && call.kind === Kind.serial && call.sibling !== undefined) return undefined;
       seals ||= !mayFollow(ahead, call) && !(haste === 'add' && ahead.kind === Kind.read);
       if ((seals && haste === undefined) || (link !== undefined && link !== ahead.link)) return undefined;
@@ -214,9 +214,9 @@ export function isFirst(call: Place | undefined): boolean {
   return true;
 }
 
-/** The sequence of the serial write that a repeated one must not pass; 0 if there is none. */
-export function predecessorOf({ earlier, isInDoubt }: Place): number {
-  return isInDoubt && earlier?.kind === Kind.serial ? earlier.call.sequence : 0;
+/** The sequence of the serial write that this one must not pass; 0 if there is none, or this one has several keys. */
+export function predecessorOf({ earlier, sibling }: Place): number {
+  return sibling === undefined && earlier?.kind === Kind.serial ? earlier.call.sequence : 0;
 }
 
 /** Whether a later call has followed this one. */

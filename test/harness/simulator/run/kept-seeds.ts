@@ -146,7 +146,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // The limits of the applications were never lifted, since no node ran at the end of the load.
   'large-rounds-inside': [1277118747],
   // A node refused the repeat of a serial write, and took the repeat of the next one, which then changed nothing.
-  order: [792747560, 792747574],
+  // In 447056893 a cas was lost on its way, the writes behind it were applied, and its repeat was answered by their value.
+  order: [792747560, 792747574, 447056893],
 };
 
 /** The long tests run the last seed of these loads, and the extended tests all other seeds. */

@@ -64,9 +64,9 @@ final class Place {
     return kind == Kind.READ && !isSealed && earlier != null && (line.first.kind != Kind.READ || line.first.isSealed);
   }
 
-  /** The sequence of the serial write that this repeated one must not pass; 0 if there is none. */
+  /** The sequence of the serial write that this one must not pass; 0 if there is none. */
   long predecessor() {
-    return isInDoubt && isAheadOfWrite() ? earlier.sequence : 0;
+    return isAheadOfWrite() ? earlier.sequence : 0;
   }
 
   /** Whether this is a serial write behind an unfinished one, which may yet be repeated. */

@@ -8,7 +8,7 @@ package memdb.client;
  * @param floor a repeat gets a higher counter than this, the highest bound of its earlier attempts
  * @param since an earlier attempt may have been applied, with a higher counter than this
  * @param followedUpTo a repeated serial write must not take effect after a later id of its session, up to this one
- * @param follows a repeated serial write must not be evaluated before this id of its session
+ * @param follows a serial write must not be evaluated before this id of its session
  */
 record Terms(long bound, long floor, long since, long followedUpTo, long follows) {
   /** Stands for no {@code bound} and no {@code since}. The others are 0 then. */
