@@ -13,7 +13,7 @@ export interface Options {
   readonly choices: Choices;
   /** Load before the first round, if not as long as the part has it. */
   readonly warmSeconds: number | undefined;
-  /** Length of the steady load of `queues`. */
+  /** Length of the steady load of `queues`, and of each load of `alarms`. */
   readonly minutes: number;
   /** How many keys `atomic`, `backup`, `import`, `scale` and `sizing` store, if not their own number. */
   readonly keys: number | undefined;

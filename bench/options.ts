@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseChoices } from './choices.js';
 import type { Options, Part } from './context.js';
+import { alarms } from './rows/alarms.js';
 import { atomic } from './rows/atomic.js';
 import { backups } from './rows/backup.js';
 import { calls } from './rows/calls.js';
@@ -31,6 +32,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   scale,
   overload,
   faults,
+  alarms,
   zones,
   promotion,
   queues,
@@ -63,7 +65,7 @@ ${NAMES.map(usageOf).join('\n')}
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
   --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale 2 for each process), and the outage of machines (30)
-  --minutes N      length of the steady load of queues (10)
+  --minutes N      length of the steady load of queues, and of each load of alarms (10)
   --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing and scale at rest (1000000)
   --memory MIB     memory of a machine in sizing and machines (4096)
   --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary

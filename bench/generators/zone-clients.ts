@@ -1,4 +1,4 @@
-import { createClient, type Transport } from '@memdb/client';
+import { type Client, createClient, type Transport } from '@memdb/client';
 import { createNodePorts } from '@memdb/client/parts/platform/node-ports.js';
 import { Redis, type RedisOptions } from 'ioredis';
 import type { Distance } from '../distance.js';
@@ -23,16 +23,25 @@ const NO_POLICY = { execute: (call: (context: object) => unknown) => call({}) } 
 const anyKey = (): string => keyText(Math.floor(Math.random() * KEYS));
 
 /** MemDB's own client. It reaches the node of its zone directly. */
-export async function openOwnClient(nodes: MemdbPeer, distance: Distance, zone: number): Promise<ZoneClient> {
+export async function openOwnClient(
+  nodes: MemdbPeer,
+  distance: Distance | undefined,
+  zone: number,
+): Promise<ZoneClient & { readonly stats: () => Client['stats'] }> {
   const ports = createNodePorts(undefined);
   const near = nodes.ports[zone];
   const transport: Transport = {
     connect: (address, handler) =>
-      ports.transport.connect(address.port === distance.farOf(near) ? { ...address, port: near } : address, handler),
+      ports.transport.connect(address.port === distance?.farOf(near) ? { ...address, port: near } : address, handler),
   };
   const { keyId: id, secret } = nodes.credentials;
-  const seeds = nodes.ports.map((port) => `127.0.0.1:${distance.farOf(port)}`);
-  const db = createClient({ seeds, key: { id, secret }, zone: `z${zone}`, ports: { ...ports, transport } });
+  const seeds = nodes.ports.map((port) => `127.0.0.1:${distance?.farOf(port) ?? port}`);
+  const db = createClient({
+    seeds,
+    key: { id, secret },
+    ...(distance && { zone: `z${zone}` }),
+    ports: { ...ports, transport },
+  });
   await db.ready();
   // Each zone has keys of its own for `cas`, and takes them in turn, so it knows their values.
   const values: (string | undefined)[] = [];
@@ -50,6 +59,7 @@ export async function openOwnClient(nodes: MemdbPeer, distance: Distance, zone: 
       cas: swap,
       'counter add': () => db.counter(anyKey()).add(1n),
     },
+    stats: () => db.stats,
     close: () => db.close(),
   };
 }
