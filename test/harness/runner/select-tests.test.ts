@@ -23,6 +23,12 @@ test('given a source file, the runner selects the tests named after it, or else 
   t.deepEqual(quick('src/watch/watch-loop.ts'), quick('test/watch'));
 });
 
+test('the runner names the tests of a source file that it leaves out', (t) => {
+  const notes: string[] = [];
+  selectTests(repository, 'src/watch/watches.ts', 'quick', (note) => notes.push(note));
+  t.regex(notes[0], /left out.*npm test -- .*test\/watch\/watches\.sim\.long\.test\.ts/);
+});
+
 test('given a folder, the runner selects each test file in exactly one of the three tiers', (t) => {
   const long = selectTests(repository, 'test/storage', 'long');
   const extended = selectTests(repository, 'test/storage', 'extended');

@@ -38,11 +38,16 @@ export function selectTests(root: string, given: string, tier: Tier, note?: (tex
   if (path.endsWith('.test.ts')) return [path];
   const isFolder = statSync(join(root, path)).isDirectory();
   const folder = subjectFolderOf(path, isFolder);
-  const all = testsIn(root, folder).filter((file) => tierOf(file) === tier);
+  const ofAllTiers = testsIn(root, folder);
+  const all = ofAllTiers.filter((file) => tierOf(file) === tier);
+  const leftOut = isFolder ? [] : ofAllTiers.filter((file) => tierOf(file) !== tier && isNamedAfter(file, path));
+  if (leftOut.length !== 0)
+    note?.(`Its tests of other tiers are left out. Run them by: npm test -- ${leftOut.join(' ')}`);
   if (all.length === 0) throw new SelectionError(`${folder}/ has no ${tier} tests`);
   const own = isFolder ? [] : all.filter((file) => isNamedAfter(file, path) || imports(root, file, path));
   // A source without tests of its own is tested through its neighbours.
-  if (own.length === 0 && !isFolder) note?.(`No test is named after ${path} or imports it. Those of its folder:`);
+  if (own.length === 0 && !isFolder)
+    note?.(`No ${tier} test is named after ${path} or imports it. Those of its folder:`);
   const selected = own.length === 0 ? all : own;
   return path.startsWith('src/cli/commands/') ? [...selected, ...endToEndTestsOf(root, path, tier)] : selected;
 }
