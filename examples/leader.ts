@@ -14,7 +14,7 @@ import { acquire, type LockOptions } from './lock.js';
 
 /** What a leader works with. */
 export interface Term {
-  /** Of the lock: it is greater than that of any earlier leader. A renewal no longer raises it. */
+  /** Of the lock: it is greater than that of any earlier leader. A renewal keeps it. */
   token(): number;
   /** The term is over, or may be. */
   readonly signal: AbortSignal;

@@ -9,7 +9,7 @@
  *     }
  *
  * It is `db.lock` (docs/reference/locks.md), which new programs call directly. So the lease renews itself until `release()`, and **a
- * renewal no longer raises the token**: the store must accept the same token again.
+ * renewal keeps the token**: the store must accept the same token again.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, Lock as ClientLock } from '@memdb/client';

@@ -608,8 +608,9 @@ export class Client {
   /**
    * Returns a handle for a database that Redis clients can `SELECT`, 0 to 255, without contacting the cluster. It uses
    * this client's connections. The databases from 16 on are atomic, and have transactions.
+   * An application may use only `database(0)`, its main store, and reaches its atomic databases by `atomic`.
    *
-   * @example await db.database(16).transaction(async (tx) => tx.set('copy', (await tx.get('original')) ?? ''));
+   * @example await db.database(1).set('greeting', 'hello');
    */
   database(number: number): Database {
     checkDatabase(number);

@@ -36,10 +36,13 @@ export function registerKeysCommand(program: Command, context: CliContext): void
     .command('keys')
     .description('print the keys, one a line, in no particular order unless --sorted')
     .option('--prefix <text>', 'only keys that begin so')
-    .option('--long', 'also their type, size, elements and expiry; of database 0 unless --database names another')
+    .option(
+      '--long',
+      'also their type, size, elements and expiry; of the main store, which is database 0, unless --database names another',
+    )
     .option(
       '--sorted',
-      'in the order of their bytes, which builds an index; of database 0 unless --database names another',
+      'in the order of their bytes, which builds an index; of the main store, which is database 0, unless --database names another',
     )
     .addOption(sortedOption('--start <key>', 'from this key on'))
     .addOption(sortedOption('--end <key>', 'only below this key'))

@@ -51,7 +51,7 @@ See a node die, and come back:
   ${memdb} kill ${last?.number}${adminUrl}
   ${memdb} dev start ${last?.place}${data}
 ${redis}${http === undefined ? '' : `\nOver HTTP:\n${http}`}
-From a program: connect('${cluster.clientUrl}')
+For a trial from a program: connect('${cluster.clientUrl}')
 Admin key: ${adminKey}
 Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data stays.
 `;
@@ -64,9 +64,9 @@ function redisText(url: string, [clusterAddress]: readonly string[] = []): strin
   return `
 With a client of Redis:
   redis-cli -u ${url}
-    for caches, sessions and locks: the keys lie all over the cluster, and a transaction uses one
+    to try commands on database 0: its keys lie all over the cluster, and a transaction uses one
   redis-cli -u ${url}/${ATOMIC_DATABASE}
-    for job queues and existing Redis applications: an atomic database, where a transaction uses any keys
+    to try an atomic database, where a transaction uses any keys
 ${clusterAddress === undefined ? '' : forCluster}`;
 }
 

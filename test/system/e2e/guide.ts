@@ -56,7 +56,7 @@ cat > Shop.java ${input(java(0))}
 /opt/memdb/${java(1).replace('\n', '\nas_shop ')} > Shop.out
 diff - Shop.out ${input(java(2))}
 
-${programsOf('reference/queues')}
+${programsOf('reference/redis')}
 printf '@app.task\\ndef add(a, b): return a + b\\n' >> tasks.py
 as_shop python3 -m celery -A tasks worker --pool solo --without-mingle --pidfile celery.pid > celery.log 2>&1 &
 says '^5$' as_shop python3 -c 'from tasks import add; print(add.delay(2, 3).get())'
