@@ -12,6 +12,7 @@ import { startEtcd } from '../peers/etcd.js';
 import { memdbMetric, withMemdb } from '../peers/memdb.js';
 import type { Fault } from '../saboteur.js';
 import { Saboteur } from '../saboteur.js';
+import { measureBusyLosses } from './busy-loss.js';
 import { LOSSES, measureLostNodes } from './lost-node.js';
 
 const [CALM_MS, GRACE_MS, FAULT_MS, PAUSE_MS] = [6000, 3000, 13_000, 20];
@@ -35,7 +36,8 @@ const FAULTS: Readonly<Record<string, (p: number, a: number, b: number) => Fault
   lossy: (p, a, b) => ({ dials: [...bothWays(p, a), ...bothWays(p, b)], lostPercent: 20 }),
   'hung-disk': (p) => ({ hungDisk: p }),
 };
-const CHOICES = { loads: [...Object.keys(LOSSES), ...Object.keys(FAULTS)], peers: Object.keys(CONTENDERS) };
+const FULL_SPEED = 'full-speed';
+const CHOICES = { loads: [...Object.keys(LOSSES), FULL_SPEED, ...Object.keys(FAULTS)], peers: Object.keys(CONTENDERS) };
 
 function bothWays(one: number, other: number): [number, number][] {
   return [
@@ -64,6 +66,7 @@ export const faults: Part = {
     if (process.env.MEMDB_BENCH_OWN_NETWORK === undefined) return measureInOwnNetwork(context, names, peers);
     const [losses, partial] = [LOSSES, FAULTS].map((faults) => names.filter((name) => name in faults));
     if (losses.length !== 0) await measureLostNodes(context, losses, peers);
+    if (names.includes(FULL_SPEED) && peers.includes('memdb')) await measureBusyLosses(context);
     if (partial.length !== 0 && peers.includes('memdb')) await measureMemdb(context, partial);
     // Go does not sync through the C library.
     const ofEtcd = partial.filter((name) => name !== 'hung-disk');
