@@ -121,7 +121,7 @@ function reuseProposedResult({ remembered }: ProposalDraft, { proposed, result }
  */
 function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { turn }: ApplyContext): boolean {
   const { remembered, head } = draft;
-  const { result, sequence, terms } = operation;
+  const { result, sequence } = operation;
   const index = sequence === 0 ? -1 : remembered.find(operation);
   if (index === -1) {
     if (isPlainWriteAlreadyApplied(draft, operation)) result.set('applied', sequence, operation.sessionLow);
@@ -130,7 +130,7 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
     } else if (remembered.hasFollowerOf(operation)) refuseBehindFollower(draft, operation);
-    else if (terms.follows !== 0 && isAheadOfPredecessor(draft, operation)) result.set('early', 0, 0);
+    else if (isAheadOfPredecessor(draft, operation)) result.set('early', 0, 0);
     else return false;
   } else if (remembered.isAppliedAt(index)) setResultForRetryOfAppliedWrite(draft, operation, index);
   else if (remembered.outcomeAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
@@ -146,16 +146,19 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
   return true;
 }
 
-function isAheadOfPredecessor({ remembered, failedIds }: ProposalDraft, operation: SerialOperation): boolean {
-  return !failedIds.hasPredecessorOf(operation) && remembered.find(operation, operation.terms.follows) === -1;
+/** A predecessor whose id the key may have dropped cannot be repeated, so nothing waits for it. */
+function isAheadOfPredecessor({ head, remembered, failedIds }: ProposalDraft, operation: SerialOperation): boolean {
+  const { follows } = operation.terms;
+  if (follows <= head.forgottenRetries) return false;
+  return !failedIds.hasPredecessorOf(operation) && remembered.find(operation, follows) === -1;
 }
 
-/** A follower has found this write evaluated, so its first attempt changed nothing. If it still fails, the client gets that answer. */
+/** A follower has found this write evaluated, so its first attempt changed nothing. A `cas` that still fails gets that answer. */
 function refuseBehindFollower(draft: ProposalDraft, operation: SerialOperation): void {
   const { head, remembered } = draft;
-  const { result, task } = operation;
-  if (task === 'change') setResultForRetryOfFailedWrite(draft, operation);
-  if (task === 'change' && result.kind !== 'cancelled') {
+  const { result, opcode } = operation;
+  if (opcode === Opcode.cas) setResultForRetryOfFailedWrite(draft, operation);
+  if (opcode === Opcode.cas && result.kind !== 'cancelled') {
     remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
     return;
   }

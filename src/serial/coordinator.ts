@@ -344,7 +344,7 @@ export class SerialCoordinator
     if (operation.target === undefined) return;
     this.#operations.value++;
     this.databaseUse.onAnswered(operation);
-    if (operation.result.kind === 'unmet') this.proposer.draft.failedIds.onDecided(operation);
+    if (operation.result.kind !== 'applied') this.proposer.draft.failedIds.onDecided(operation);
     writeOperationReply(this.options, operation.target, operation, driver);
   }
 

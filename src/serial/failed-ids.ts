@@ -24,7 +24,7 @@ export class FailedIds {
   }
 
   onDecided(operation: SerialOperation): void {
-    this.#note(operation, DECIDED);
+    if (operation.result.kind !== 'early') this.#note(operation, DECIDED);
   }
 
   hasPredecessorOf({ sessionLow, terms }: SerialOperation): boolean {

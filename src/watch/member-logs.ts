@@ -65,9 +65,14 @@ export class MemberLogs {
     return this.#options.links.find((link) => link?.isUp === true && (link.features & Feature.watch) === 0)?.number;
   }
 
-  /** Where a new watch may begin in the log of a member that has stalled; undefined if nobody knows. */
+  /** Where a new watch may begin in the log of a member that has stalled or is returning; undefined if nobody knows. */
   lastEndOf(member: number): number | undefined {
-    return this.#late.has(member) && this.#options.health.isStalled(member) ? this.#ends.get(member) : undefined;
+    const isLeftOut = this.#options.health.isStalled(member) || this.#isReturning(member);
+    return this.#late.has(member) && isLeftOut ? this.#ends.get(member) : undefined;
+  }
+
+  #isReturning(member: number): boolean {
+    return this.#options.turn.nowMs - (this.#awayAtMs.get(member) ?? Number.NEGATIVE_INFINITY) < RETURN_MS;
   }
 
   /**
@@ -84,8 +89,7 @@ export class MemberLogs {
     const beganMs = turn.nowMs;
     const isWorthAwaiting = (member: number): boolean => {
       const quietMs = turn.nowMs - Math.min(beganMs, links[member]?.heardMs ?? beganMs);
-      const isReturning = beganMs - (this.#awayAtMs.get(member) ?? Number.NEGATIVE_INFINITY) < RETURN_MS;
-      if (isReturning && after[members.indexOf(member)] !== UNKNOWN_POSITION) return false;
+      if (this.#isReturning(member) && after[members.indexOf(member)] !== UNKNOWN_POSITION) return false;
       return !health.isStalled(member) || (!this.#ends.has(member) && quietMs < FIRST_PAGE_WAIT_MS);
     };
     const finishIfReady = (): void => {
@@ -106,10 +110,10 @@ export class MemberLogs {
       if (after[index] === UNKNOWN_POSITION && !this.#late.has(member)) this.#ends.delete(member);
       const onPage = (page: LogNames | undefined): void => {
         awaited.delete(member);
+        if (page !== undefined) this.#ends.set(member, page.endLsn);
         if (isOver) this.#late.delete(member);
         else if (page !== undefined) {
           pages[index] = page;
-          this.#ends.set(member, page.endLsn);
           answered++;
         }
         finishIfReady();

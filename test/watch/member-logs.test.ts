@@ -34,17 +34,18 @@ function logsOfPeers() {
     members.forEach(answer);
     return isOver;
   };
-  return { links, turn, answer, endsWith };
+  return { logs, links, turn, answer, endsWith };
 }
 
 test('a step waits for every member, but not for one that has just returned', (t) => {
-  const { links, turn, answer, endsWith } = logsOfPeers();
+  const { logs, links, turn, answer, endsWith } = logsOfPeers();
   links[4].isUp = false;
   t.true(endsWith(2, 3));
   links[4].isUp = true;
   t.true(endsWith(2, 3));
   answer(4);
   t.true(endsWith(2, 3));
+  t.is(logs.lastEndOf(4), 0, 'a new watch can begin meanwhile');
   answer(4);
   turn.nowMs = 2000;
   t.false(endsWith(2, 3));

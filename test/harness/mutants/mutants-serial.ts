@@ -143,8 +143,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A delayed first attempt is evaluated again after the comparison of its retry has failed.',
     workload: 'serial',
     file: APPLY,
-    find: 'if (operation.sequence === 0 || !operation.isElsewhere)',
-    replace: 'if (true)',
+    find: 'if (operation.isElsewhere)\n        return remembered.add',
+    replace: 'if (false) return remembered.add',
   },
   {
     name: 'change-tells-another-attempt',

@@ -5,7 +5,7 @@ import { isAheadOfWrite, isFirst, isFollowed } from '../dispatch/call-order.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { ClientPorts } from '../ports.js';
-import { abortedBeforeStartError } from '../request/failures.js';
+import { abortedBeforeStartError, followedError } from '../request/failures.js';
 import { Form, type InnerKeys, type Lane, type Operation, State } from '../request/operation.js';
 import { Kind, type Place } from '../request/place.js';
 import type { ReadBody, RequestBody, SerialCaller } from '../request/prepared-request.js';
@@ -172,7 +172,7 @@ export class SerialCall<Result> implements SerialCaller {
     // V8 puts a function that is assigned straight to a property into its old generation, where it would keep the whole call.
     const resolve = (result: Result): void => {
       attempt.operation = undefined;
-      if (this.#attempts === 1) this.#onResult(result, false, attempt);
+      if (this.#attempts === 1 && !this.#isEarly(result)) this.#onResult(result, false);
       else
         this.#afterAttempt(attempt, () => {
           const slow = isHedge ? this.#linkOfFollowers() : undefined;
@@ -247,17 +247,20 @@ export class SerialCall<Result> implements SerialCaller {
     this.#sendAttempt();
   }
 
-  /** `attempt` is given while the dispatcher is still ending it. */
-  #onResult(result: Result, isOvertaken: boolean, attempt?: Attempt): void {
+  /** The key does not store an answer that changes nothing, so it could not keep an earlier write from passing it. */
+  #isEarly(result: Result): boolean {
+    const takesTerms = this.#context.dispatcher.routes?.takesTerms === true;
+    return isAheadOfWrite(this.place) && !this.#isRepeated && takesTerms && isConditionFailure(result);
+  }
+
+  #onResult(result: Result, isOvertaken: boolean): void {
     if (isOvertaken && isConditionFailure(result)) {
       this.#failIfNoAttemptInFlight();
       return;
     }
-    // The key does not remember this answer, so it could not keep the earlier write from passing it.
-    if (!this.#isRepeated && isAheadOfWrite(this.place) && isConditionFailure(result)) {
+    if (this.#isEarly(result)) {
       this.#stays++;
-      if (attempt === undefined) this.#sendAttempt();
-      else this.#afterAttempt(attempt, () => this.#sendAttempt());
+      this.#sendAttempt(followedError(undefined));
       return;
     }
     this.#finishAndAbortAttempts('applied');

@@ -235,10 +235,15 @@ export function isEarly(read: Place | undefined): boolean {
   return false;
 }
 
-/** Whether a serial write that has changed nothing was answered before an earlier one, which may yet be repeated. */
+/** Whether a serial write is behind one that is being repeated, or that it could not name. */
 export function isAheadOfWrite(call: Place | undefined): boolean {
   for (let place = call; place?.kind === Kind.serial && !place.call.isSealed; place = place.sibling)
-    if (place.earlier?.kind === Kind.serial && !place.earlier.isSealed) return true;
+    if (
+      place.earlier?.kind === Kind.serial &&
+      !place.earlier.isSealed &&
+      (place.earlier.call.isInDoubt || place.call.sibling !== undefined)
+    )
+      return true;
   return false;
 }
 

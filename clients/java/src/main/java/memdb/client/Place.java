@@ -66,11 +66,11 @@ final class Place {
 
   /** The sequence of the serial write that this one must not pass; 0 if there is none. */
   long predecessor() {
-    return isAheadOfWrite() ? earlier.sequence : 0;
+    return isBehindWrite() ? earlier.sequence : 0;
   }
 
   /** Whether this is a serial write behind an unfinished one, which may yet be repeated. */
-  boolean isAheadOfWrite() {
+  boolean isBehindWrite() {
     return kind == Kind.SERIAL && !isSealed && earlier != null && earlier.kind == Kind.SERIAL && !earlier.isSealed;
   }
 

@@ -42,7 +42,7 @@ final class SerialCall<T> extends Call<T> {
   /** The id is sent only in this era, because a new cluster would not recognize a retry. */
   private int era;
   private int freshIds;
-  /** Why it has a fresh id. It fails with that if a later write passes it meanwhile. */
+  /** Why it is sent anew, although no attempt had an effect. It fails with that if a later write passes it meanwhile. */
   private MemDbException staleness;
   /** An earlier attempt may have been applied. */
   private boolean isRepeated;
@@ -190,7 +190,9 @@ final class SerialCall<T> extends Call<T> {
       return;
     }
     // The key does not remember this answer, so it could not keep the earlier write from passing it.
-    if (!isRepeated && !answer.isApplied() && place != null && place.isAheadOfWrite()) {
+    boolean isEarly = place != null && place.isBehindWrite() && place.earlier.isInDoubt;
+    if (isEarly && !isRepeated && !answer.isApplied() && engine.dispatcher.routes.takesTerms) {
+      staleness = Failures.followed(null);
       stays++;
       sendCopy();
       return;

@@ -39,9 +39,13 @@ class RepeatTest extends WithFakeNodes {
     return asked;
   }
 
-  /** Lets time pass in ticks of the watch for silence. */
+  /** Lets time pass in ticks of the watch for silence. A write that lasted over two would count as a sign of life. */
   private void tick(int ms) {
-    for (int passed = 0; passed < ms; passed += 10) pass(10);
+    for (int passed = 0; passed < ms; passed += 10) {
+      Checks.until("the writes have ended",
+          () -> engine.loop.get(() -> engine.links.stream().allMatch(link -> link.pushedBytes() == 0)));
+      pass(10);
+    }
   }
 
   @Test
@@ -175,6 +179,19 @@ class RepeatTest extends WithFakeNodes {
     assertFalse(write.isDone() || cas.isDone());
     repeat.confirm();
     result(write);
+  }
+
+  @Test
+  void aNodeThatIsConnectedAgainGetsNoCallAtFirst() {
+    connect();
+    CompletableFuture<Void> write = async.set("k", "v");
+    asked(1).drop();
+    asked(2).confirm();
+    result(write);
+    tick(200);
+    untilStatistics("the node is connected again", statistics -> statistics.connections() == 3);
+    async.set("k", "w");
+    asked(2);
   }
 
   @Test
