@@ -10,7 +10,7 @@ import { Saboteur } from '../saboteur.js';
 import { LOSSES } from './lost-node.js';
 
 const [CALLERS, FILLERS, WARM_MS, FAULT_MS, RETURN_MS, REDIS_PAUSE_MS] = [64, 500, 3000, 2500, 4000, 10];
-const ATOMIC_DATABASE = 16;
+const FIRST_ATOMIC_DATABASE = 16;
 
 /** The calls of one kind of client. */
 class Tally {
@@ -54,8 +54,9 @@ export function measureBusyLosses(context: Context): Promise<void> {
       ],
     ];
     const lines = [[`longest call among ${keys} serial keys, ms`, 'MemDB', 'Redis', 'as it returns', 'Redis']];
-    for (const [title, ...steps] of losses) {
-      lines.push([title, ...(await observe(nodes, db, keys, (first + 1) % 3, steps))]);
+    for (const [at, [title, ...steps]] of losses.entries()) {
+      const redis = await redisBeside(nodes, first, FIRST_ATOMIC_DATABASE + at);
+      lines.push([title, ...(await observe(db, redis, keys, steps))]);
       context.progress(lines.at(-1)?.join('; ') as string);
     }
     context.notes.push(...aligned(lines));
@@ -63,15 +64,22 @@ export function measureBusyLosses(context: Context): Promise<void> {
   });
 }
 
-/** A light Redis client writes to an atomic database at the node `sound`. */
+/** Makes `proposer` open an atomic database, and returns a connection to that database at another node. */
+async function redisBeside({ redisPorts, credentials }: MemdbPeer, proposer: number, db: number): Promise<Redis> {
+  const [opener, redis] = [proposer, (proposer + 1) % 3].map(
+    (at) => new Redis({ port: redisPorts[at], password: redisPassword(credentials), db }),
+  );
+  await opener.incr('count');
+  opener.disconnect();
+  return redis;
+}
+
 async function observe(
-  { redisPorts, credentials }: MemdbPeer,
   db: Client,
+  redis: Redis,
   keys: number,
-  sound: number,
   [cause, mend]: readonly (() => unknown)[],
 ): Promise<string[]> {
-  const redis = new Redis({ port: redisPorts[sound], password: redisPassword(credentials), db: ATOMIC_DATABASE });
   const tallies = [new Tally(), new Tally()];
   const [own, ofRedis] = tallies;
   const any = (): number => Math.floor(Math.random() * keys);
