@@ -46,9 +46,9 @@ export class Silence {
     this.#peer = peer;
   }
 
-  /** On a congested link an answer waits behind the peer's own data. So its connection to this node counts too. Hot path. */
+  /** On a congested link an answer waits behind the peer's own data. So its connection to this node counts too, also once it has ended. Hot path. */
   heardMsOn(link: PeerLink): number {
-    return Math.max(link.heardMs, this.#peer.caller?.session.heardMs ?? 0);
+    return Math.max(this.#heardMs, link.heardMs, this.#peer.caller?.session.heardMs ?? 0);
   }
 
   /** Whether the peer has been quiet for too long, and has sent nothing since. Hot path. */
@@ -61,7 +61,9 @@ export class Silence {
     const { isUp, takenBytes } = link;
     const heardMs = this.heardMsOn(link);
     if (!isUp || heardMs !== this.#heardMs) {
-      if (isUp && this.#quietMs !== 0) this.patience.onDelay(this.#quietMs + SWEEP_INTERVAL_MS);
+      // Under load the sweeps are late, so by their count a freeze would seem short enough to be a pause.
+      const wasPause = heardMs - this.#heardMs < THRESHOLDS.busyUnresponsiveAfterMs;
+      if (isUp && this.#quietMs !== 0 && wasPause) this.patience.onDelay(this.#quietMs + SWEEP_INTERVAL_MS);
       this.#quietMs = 0;
       this.#isOver = false;
     } else if (this.#quietMs === 0) {
