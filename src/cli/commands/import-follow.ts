@@ -4,7 +4,7 @@ import { countWithNoun, type Omissions } from '../../migrate/omissions.js';
 import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
 import type { ImportRoom } from '../../migrate/target/import-room.js';
 import { showBytes } from '../../model/byte-text.js';
-import { openScratchFile } from '../../platform/disk/scratch-file.js';
+import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { callOfCluster } from '../cluster/server-call.js';
@@ -34,7 +34,8 @@ export async function runFollow(
   const skipsOtherTypes = options.skipOtherTypes === true;
   const follower = new Follower({
     ...redis,
-    ...{ client, omissions, openScratchFile, skipsOtherTypes },
+    ...{ client, omissions, skipsOtherTypes },
+    openScratchFile: openEncryptedScratchFile,
     call: callOfCluster(client, context),
     timeoutMs: options.timeout ?? TIMEOUT_MS,
     mirrors: options.mirror === true,
