@@ -46,7 +46,12 @@ const layers = [
  * every layer may import.
  */
 const innerLayers = [
-  { name: 'storage', folder: 'src/storage', layers: ['compaction', 'recovery', 'scrub', 'index', 'log'], shared: [] },
+  {
+    name: 'storage',
+    folder: 'src/storage',
+    layers: ['encryption', 'compaction', 'recovery', 'scrub', 'index', 'log'],
+    shared: [],
+  },
   {
     name: 'backup',
     folder: 'src/backup',

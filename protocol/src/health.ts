@@ -46,6 +46,14 @@ export interface KeysReport {
   readonly hasRights: boolean;
 }
 
+/** Part of a node's `status` reply, present if it encrypts its log. */
+export interface EncryptionReport {
+  /** The id of the key, which reveals nothing of it. */
+  readonly key: string;
+  /** Whether the backup of `lastBackupAtMs` was reported as encrypted. */
+  readonly isLastBackupEncrypted: boolean;
+}
+
 /** What a node's `status` reply says about its certificate, its files and its clock, as sentences. */
 export interface NodeFindings {
   /** What makes requests fail now. */
@@ -69,6 +77,8 @@ export interface NodeHealth {
   readonly hungSyncSeconds?: number | undefined;
   /** Undefined for a release that enforces no rights. */
   readonly keysFile?: KeysReport | undefined;
+  readonly encryption?: EncryptionReport | undefined;
+  readonly lastBackupAtMs?: number | undefined;
   readonly findings?: NodeFindings | undefined;
   readonly databases?: readonly DatabaseReport[] | undefined;
   readonly lag?: LagReport | undefined;
@@ -162,6 +172,7 @@ export function clusterHealth(
     ...blockedTombstonePurgeWarnings(nodes),
     ...blockedUpgradeWarnings(topology, nodes),
     ...differentKeysWarnings(nodes),
+    ...encryptionWarnings(nodes),
     ...findingMessages(nodes, 'warnings'),
     ...ofApplications.values(),
     ...databaseWarnings(nodes, ofApplications),
@@ -336,6 +347,28 @@ function differentKeysWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[]
   const why =
     'an earlier release cannot load a keys file with rights, and lets each client key do everything; upgrade it';
   return [...warnings, `${formatNodeList(older)}: the keys differ, since ${why}`];
+}
+
+/** Warnings while only some nodes encrypt their logs, or with different keys, and while the last backup is not encrypted. */
+function encryptionWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  const byKey = new Map<string, number[]>();
+  for (const [node, { encryption }] of nodes) {
+    const key = encryption === undefined ? 'no key' : `key ${encryption.key}`;
+    byKey.set(key, [...(byKey.get(key) ?? []), node]);
+  }
+  const warnings: string[] = [];
+  if (byKey.size > 1) {
+    const groups = [...byKey].map(([key, numbers]) => `${key} on ${formatNodeList(numbers)}`).join('; ');
+    warnings.push(
+      `the encryption keys differ (${groups}): give all nodes the same key file, and restart one at a time`,
+    );
+  }
+  const [newest] = [...nodes.values()]
+    .filter(({ encryption, lastBackupAtMs }) => encryption !== undefined && lastBackupAtMs !== undefined)
+    .sort((one, other) => (other.lastBackupAtMs ?? 0) - (one.lastBackupAtMs ?? 0));
+  if (newest?.encryption?.isLastBackupEncrypted === false)
+    warnings.push('the data on disk is encrypted, but the last backup is not: give memdb backup --encrypt-to');
+  return warnings;
 }
 
 function formatNodeList(numbers: readonly number[]): string {

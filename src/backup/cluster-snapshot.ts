@@ -23,6 +23,8 @@ export interface SnapshotOptions {
   /** With it, the snapshots stay open however long the target takes for a write. */
   readonly pause?: (milliseconds: number) => Promise<void>;
   readonly onWarning?: (text: string) => void;
+  /** Set if the backup is encrypted. */
+  readonly encryption?: object | undefined;
 }
 
 /** The logs of a majority of the replicas of every partition. */
@@ -41,6 +43,9 @@ export interface ClusterSnapshot extends OpenedSnapshots {
  */
 const SNAPSHOT_OPEN_ATTEMPTS = 5;
 
+/** A node that knows this cluster format can note that a backup is encrypted. Earlier ones refuse to be told. */
+const FORMAT_NOTES_ENCRYPTION = 8;
+
 const NOT_TAKEN = 'no backup is taken';
 
 /** A node releases a snapshot after 30 seconds without a request. */
@@ -58,7 +63,7 @@ const CHUNK_BYTES: number = 256 * 1024;
  * When `store` returns, the backup must be complete, and the nodes are told so unless it lacks a database.
  */
 export async function withClusterSnapshot<Result>(
-  { client, timeoutMs, pause, onWarning }: SnapshotOptions,
+  { client, timeoutMs, pause, onWarning, encryption }: SnapshotOptions,
   store: (snapshot: ClusterSnapshot) => Promise<Result>,
 ): Promise<Result> {
   const { numbers: away } = await requireAllPartitions(client, NOT_TAKEN);
@@ -95,7 +100,11 @@ export async function withClusterSnapshot<Result>(
       applications: reportedApplications(reports),
     });
     if (unfinished !== undefined) return result;
-    await Promise.any(snapshots.map((snapshot) => snapshot.reportBackup())).catch(({ errors }: AggregateError) => {
+    const reported = snapshots.map((snapshot) => {
+      const known = reports.find(({ number }) => number === snapshot.number)?.formats?.known ?? 0;
+      return snapshot.reportBackup(encryption !== undefined && known >= FORMAT_NOTES_ENCRYPTION);
+    });
+    await Promise.any(reported).catch(({ errors }: AggregateError) => {
       onWarning?.(
         `the backup is complete, but no node has noted that for its status and metrics: ${messageOf(errors[0])}`,
       );

@@ -1,13 +1,19 @@
 import type { Client, TopologyDescription } from '@memdb/client';
-import { type AtomicDatabaseReport, newestAtomicDatabases, type WireApplications } from '@memdb/protocol';
+import {
+  type AtomicDatabaseReport,
+  type NodeFormats,
+  newestAtomicDatabases,
+  type WireApplications,
+} from '@memdb/protocol';
 import { type DatabaseOwners, ownersAmong } from '../model/database-names.js';
 import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { readStatuses } from '../provisioning/node-statuses.js';
 import type { KeysByDatabase } from './backup-manifest.js';
 
-/** The fields of a node's status that count keys. */
+/** The fields of a node's status that a backup reads. */
 interface KeyReport {
   readonly number: number;
+  readonly formats?: NodeFormats;
   /** The node's estimate for the whole cluster: its own keys, scaled by its share of the partitions. */
   readonly keyspace?: { readonly databases: readonly { readonly keys: number }[] };
   readonly storage?: { readonly tombstones: number };

@@ -12,7 +12,7 @@ export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> =
   'Give programs access': {
     app: 'manage applications',
     'redis-url': "print a Redis client's URL",
-    keygen: 'make an access key',
+    keygen: 'make a key',
   },
   'Read and write data (that of an application: --app NAME)': {
     get: 'print the value of a key',

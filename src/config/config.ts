@@ -48,6 +48,8 @@ export interface MemDbConfig {
     readonly entriesMax: number;
     readonly eviction: EvictionMode;
     readonly compression: Compression;
+    /** The file with the keys that encrypt the log; undefined if there is none. */
+    readonly encryptionKeyFile: string | undefined;
   };
   readonly limits: {
     readonly keyBytesMax: number;

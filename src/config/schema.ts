@@ -210,6 +210,12 @@ const storageSettings = {
     'off',
     'LZ4 for the files of full segments; needs the package lz4 or lz4-napi',
   ),
+  encryptionKeyFile: storage(
+    'encryption_key_file',
+    optionalFilePathSetting,
+    '',
+    'its first key encrypts the log, and the others only read; made by `memdb keygen --encryption`; empty: no encryption',
+  ),
 };
 
 const limitsSettings = {
@@ -373,7 +379,7 @@ export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbC
     },
     cluster,
     auth: readAll(authSettings),
-    storage,
+    storage: { ...storage, encryptionKeyFile: storage.encryptionKeyFile || undefined },
     limits: readAll(limitsSettings),
     tls: {
       ...tls,

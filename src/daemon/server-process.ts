@@ -31,6 +31,7 @@ import { ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { CertificateWatch } from './certificate-watch.js';
 import { markAsLeft } from './left-directory.js';
+import { loadEncryptionKeys } from './load-encryption-keys.js';
 import { loadKeys } from './load-keys.js';
 import { faultsOfNodeCertificate, loadNodeTls, type NodeTls, unencryptedWarning } from './node-tls.js';
 import { makeTransports, type SharedPort } from './node-transports.js';
@@ -111,11 +112,12 @@ export class ServerProcess {
     const { storage, node, auth, log, redis } = loaded.config;
     const keys = loadKeys(auth.keysFile, options.io);
     this.#keys = keys.ring;
+    const encryption = loadEncryptionKeys(loaded.config, options.io);
     const tls = loadNodeTls(loaded.config, options.io);
     this.#tls = tls;
     const telemetry = new JsonTelemetry({ ...log, ...(supervised && { base: { process: supervised.part.process } }) });
     this.#telemetry = telemetry;
-    const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? [])];
+    const warnings = [...loaded.warnings, ...keys.warnings, ...encryption.warnings, ...(tls?.warnings ?? [])];
     const { connectionsMax } = loaded.config.limits;
     if (connectionsMax > this.#config.limits.connectionsMax) {
       warnings.push(
@@ -142,6 +144,7 @@ export class ServerProcess {
       telemetry,
       config: this.#config,
       keys: this.#keys,
+      encryptionKeys: encryption.keys,
       lua: createSystemLuaPort(),
       onFatal: (error) => this.#exitOnFatalError(error),
       onDeparted: (departure) => this.#exitAfterLeavingCluster(departure),

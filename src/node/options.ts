@@ -4,6 +4,7 @@ import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
 import type { KeyRole, SharedKey } from '../config/key-ring.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
+import type { EncryptionKeys } from '../model/file-cipher.js';
 import type { PurgeTiming, WatchLimits } from '../model/limits.js';
 import type { Rights } from '../model/rights.js';
 import type { LoadedSource } from '../model/script-sources.js';
@@ -25,7 +26,9 @@ export interface NodeConfig {
     Partial<MemDbConfig['cluster']> &
     Pick<PlacementSettings, 'hasOneOrder'>;
   /** The storage section of the configuration; its `compression` defaults to off. */
-  readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
+  readonly storage: Omit<MemDbConfig['storage'], 'compression' | 'encryptionKeyFile'> & {
+    readonly compression?: Compression;
+  };
   readonly limits: Omit<MemDbConfig['limits'], 'scriptTimeoutMs'> & {
     /** Default: `SCRIPT_TIMEOUT_MS`. */
     readonly scriptTimeoutMs?: number;
@@ -121,6 +124,8 @@ export interface SentinelOptions {
 export interface NodeOptions extends NodePorts {
   readonly config: NodeConfig;
   readonly keys: NodeKeys;
+  /** The keys of the log's files; default: none. */
+  readonly encryptionKeys?: EncryptionKeys | undefined;
   /**
    * Called when an invariant broke or the disk failed for good. The process must end; nothing more is acknowledged. A
    * `MemDbError` means that other nodes refuse this one, and its message says what to do.

@@ -1,10 +1,13 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
+import { NO_ENCRYPTION_KEYS } from '../config/encryption-keys.js';
 import { CLOCK_LEASE_META_NAME, LamportClock } from '../model/lamport-clock.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../requests/failure-counts.js';
 import { HeldReplies } from '../requests/held-replies.js';
 import { OperationLog } from '../requests/operation-log.js';
 import { Replies } from '../requests/replies.js';
+import { convertLog } from '../storage/encryption/convert-log.js';
+import { listStoredFiles } from '../storage/encryption/stored-files.js';
 import { Store } from '../storage/store.js';
 import { type Identity, loadIdentityForRun } from './identity.js';
 import { freeBytesOf } from './limit-readings.js';
@@ -41,16 +44,18 @@ export interface RecoveryCallbacks {
 
 /**
  * Locks the data directory, increments the restart count, and recovers log and clock. Throws when the directory is in
- * use, or data known to be durable is damaged; the error names the file.
+ * use, a key is missing, or data known to be durable is damaged; the error names the file.
  */
 export function recoverComponents(options: NodeOptions, turn: Turn, wiring: RecoveryCallbacks): NodeComponents {
-  const { disk, random, telemetry, timers, clock, onFatal } = options;
+  const { disk, random, telemetry, timers, clock, onFatal, encryptionKeys = NO_ENCRYPTION_KEYS } = options;
   const { storage, cluster } = options.config;
+  // Even the lock changes files, and a start without the right key must change none.
+  if (disk !== undefined) listStoredFiles(disk, encryptionKeys);
   const unsure = disk?.lock();
   if (unsure !== undefined) telemetry.log('warn', 'lock-unsure', { message: unsure });
   const identity = loadIdentityForRun(disk, random, options.part);
   const store = Store.open({
-    disk,
+    disk: disk && convertLog(disk, encryptionKeys, random, telemetry),
     timers,
     clock,
     telemetry,

@@ -29,7 +29,7 @@ import { RangeRequests } from '../server/range-requests.js';
 import { ReconfigurationRequests } from '../server/reconfiguration-requests.js';
 import { Server } from '../server/server.js';
 import { Session } from '../server/session.js';
-import { noteBackup } from '../storage/last-backup.js';
+import { isLastBackupEncrypted, noteBackup } from '../storage/last-backup.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
 import { reportApplications } from './applications.js';
 import { type ClusterComponents, memberNumber } from './cluster-components.js';
@@ -166,15 +166,19 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     closing,
     status: () => {
       const joined = cluster();
+      const key = ports.disk && ports.encryptionKeys?.current?.id;
       return {
         ...nodeStatus(node),
+        encryption: key && { key, isLastBackupEncrypted: isLastBackupEncrypted(store) },
         keysFile: ports.keys.report(),
         applications: joined && reportApplications(joined, ports),
       };
     },
     onChangesPoll: (request, poll) => changes.poll(request, poll),
     onLockWaiters: (body) => cluster()?.locks.onWaiters(body, true),
-    backups: new BackupRequests(snapshots, replies, identity.uuid, () => noteBackup(store, clock.wallMs())),
+    backups: new BackupRequests(snapshots, replies, identity.uuid, (isEncrypted) =>
+      noteBackup(store, clock.wallMs(), isEncrypted),
+    ),
     reconfigurer: new ReconfigurationRequests({
       replies,
       errors,

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync, writeSync } from 'node:fs';
-import { type CompressedPlace, DiskError, type DiskErrorKind } from '../ports/disk.js';
-import { compressImage } from './disk/compressed-image.js';
+import { decrypting } from '../model/file-cipher.js';
+import { type CompressedPlace, type CompressionKeys, DiskError, type DiskErrorKind } from '../ports/disk.js';
 import { DeviceReader } from './disk/device-reader.js';
-import { expandFilePart, requireCodecFor } from './disk/expand-file.js';
+import { compressFile, expandFilePart } from './disk/expand-file.js';
 import { createFile } from './disk/file-calls.js';
 import { serveRequestsInWorker } from './worker-thread.js';
 
@@ -13,11 +13,11 @@ type DiskAction =
   /** Creates a file of `bytes` zeros. */
   | { readonly kind: 'preallocate' }
   /** Creates a compressed file from the first `bytes` of the file `from`. */
-  | { readonly kind: 'compress'; readonly from: string }
+  | { readonly kind: 'compress'; readonly from: string; readonly keys: CompressionKeys | undefined }
   /** Reads `bytes`, or fewer at the end of the file. */
   | { readonly kind: 'read'; readonly position: number }
   /** Reads about `bytes` of a compressed file's content. */
-  | { readonly kind: 'expand'; readonly place: CompressedPlace };
+  | { readonly kind: 'expand'; readonly place: CompressedPlace; readonly key: Uint8Array | undefined };
 
 export interface DiskReply {
   /** Size of the file that was created. */
@@ -56,12 +56,12 @@ function performDiskRequest(request: DiskRequest): DiskReply {
       case 'read':
         return { content: device.read(path, (read) => read(request.position, bytes)) };
       case 'expand':
-        return device.read(path, (read) => expandFilePart(name, read, request.place, bytes));
+        return device.read(path, (read) => expandFilePart(name, decrypting(request.key, read), request.place, bytes));
       case 'preallocate':
         createFile(path, (descriptor) => writeZeros(descriptor, bytes));
         return { bytes };
       case 'compress': {
-        const image = compressImage(readFilePrefix(request.from, bytes), requireCodecFor(request.from));
+        const image = compressFile(request.from, readFileOfAtLeast(request.from, bytes), bytes, request.keys);
         createFile(path, (descriptor) => writeFileSync(descriptor, image));
         return { bytes: image.length };
       }
@@ -86,8 +86,8 @@ function writeZeros(descriptor: number, bytes: number): void {
   }
 }
 
-function readFilePrefix(path: string, bytes: number): Uint8Array {
+function readFileOfAtLeast(path: string, bytes: number): Uint8Array {
   const content = readFileSync(path);
   if (content.length < bytes) throw new Error(`${path} ends before byte ${bytes}`);
-  return content.subarray(0, bytes);
+  return content;
 }

@@ -4,6 +4,8 @@
  * Synchronous calls either finish in the page cache or happen only while a node starts; everything that may
  * wait for a device takes a callback. What was written is durable only after `sync` (contents) and, for a name
  * that was created, renamed or removed, after `syncDirectory`.
+ *
+ * Only `EncryptedDisk` passes a file's `key`, to the calls that it cannot wrap without blocking or a codec.
  */
 export interface Disk {
   /**
@@ -18,7 +20,7 @@ export interface Disk {
   list(directory: string): string[];
   makeDirectory(directory: string): void;
   exists(path: string): boolean;
-  /** The whole file. Throws `DiskError` kind `missing`. */
+  /** The whole file, in a buffer of the caller's own. Throws `DiskError` kind `missing`. */
   read(path: string): Uint8Array;
   /** Replaces a small file atomically; durable on return. Blocks, so use it only at start-up. */
   replace(path: string, bytes: Uint8Array): void;
@@ -26,7 +28,7 @@ export interface Disk {
    * Replaces a file atomically and durably, without blocking the event loop. `bytes` must not change before `done` is
    * called.
    */
-  replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void): void;
+  replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void, key?: Uint8Array): void;
   /**
    * Reads up to `length` bytes at `position`, off the event loop; fewer at the end of the file. `done` owns `bytes`.
    */
@@ -40,12 +42,18 @@ export interface Disk {
    * Compresses the first `bytes` of `from` into the file `to`, off the event loop. When `done` is called, `to` and its
    * name are durable, and `stored` is its size. The source must not change meanwhile.
    */
-  compress(from: string, to: string, bytes: number, done: (error: DiskError | undefined, stored: number) => void): void;
+  compress(
+    from: string,
+    to: string,
+    bytes: number,
+    done: (error: DiskError | undefined, stored: number) => void,
+    keys?: CompressionKeys,
+  ): void;
   /**
    * The content of a file that `compress` made. Throws `DiskError` kind `missing`, `damaged` or `no-codec`. Blocks, so
    * use it only at start-up.
    */
-  readCompressed(path: string): Uint8Array;
+  readCompressed(path: string, key?: Uint8Array): Uint8Array;
   /**
    * Reads and verifies about `length` bytes of a compressed file's content from `place` on, off the event loop; none at
    * the end. Pass `next` to the following call. Fails like `readCompressed`.
@@ -55,6 +63,7 @@ export interface Disk {
     place: CompressedPlace,
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
+    key?: Uint8Array,
   ): void;
   /** Renames a file within its directory; durable when `done` is called. `to` must not exist. */
   rename(from: string, to: string, done: (error?: DiskError) => void): void;
@@ -70,6 +79,12 @@ export interface Disk {
   freeBytes(): number;
   /** Syncs a directory, which makes its entries durable. */
   syncDirectory(directory: string): void;
+}
+
+/** The keys of the two files of `compress`; undefined for one that is not encrypted. */
+export interface CompressionKeys {
+  readonly from?: Uint8Array | undefined;
+  readonly to?: Uint8Array | undefined;
 }
 
 /** A position in a compressed file: the offset in its content, and in the file itself. */

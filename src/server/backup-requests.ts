@@ -18,10 +18,15 @@ export class BackupRequests {
   readonly #sessions: SnapshotSessions;
   readonly #replies: Replies;
   readonly #node: string;
-  readonly #noteBackup: () => boolean;
+  readonly #noteBackup: (isEncrypted: boolean) => boolean;
 
   /** `node` is the UUID of this node. `noteBackup` logs that a backup is complete now, and returns whether it could. */
-  constructor(sessions: SnapshotSessions, replies: Replies, node: string, noteBackup: () => boolean) {
+  constructor(
+    sessions: SnapshotSessions,
+    replies: Replies,
+    node: string,
+    noteBackup: (isEncrypted: boolean) => boolean,
+  ) {
     this.#noteBackup = noteBackup;
     this.#sessions = sessions;
     this.#replies = replies;
@@ -41,12 +46,15 @@ export class BackupRequests {
         const request = decodeChunkRequest(bytes, view, body, end);
         return () => this.#sendChunk(target, correlation, request);
       }
-      case Opcode.backupDone:
-        if (body !== end) throw new ProtocolError('bad-request', body, 'backupDone has no body');
+      case Opcode.backupDone: {
+        const isEncrypted = end === body + 1 && bytes[body] === 1;
+        if (body !== end && !isEncrypted)
+          throw new ProtocolError('bad-request', body, 'backupDone has no body, or the byte 1');
         return () => {
-          if (this.#noteBackup()) this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
+          if (this.#noteBackup(isEncrypted)) this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
           else this.#replies.error(target, opcode, correlation, LOG_FULL_ERROR);
         };
+      }
       default: {
         const session = decodeSessionRequest(bytes, view, body, end);
         return () => {

@@ -3,6 +3,7 @@ import { CommanderError } from 'commander';
 import { ConfigError, type ConfigProblem } from '../config/config-error.js';
 import { DiskError } from '../ports/disk.js';
 import { ObjectStoreError } from '../ports/object-store.js';
+import { StorageError } from '../storage/log/storage-error.js';
 import { CliError, ExitCode, messageOf } from './cli-error.js';
 
 /** Describes a failed command: a code and other fields for scripts, a message and a hint for people. */
@@ -113,6 +114,8 @@ export function describeFailure(error: unknown, state: CommandState): Failure {
   if (error instanceof DiskError) {
     return { code: `disk-${error.kind}`, message: error.message, exitCode: ExitCode.failed };
   }
+  if (error instanceof StorageError && error.code === 'no-key')
+    return { code: 'encryption-key-needed', message: error.message, exitCode: ExitCode.failed };
   if (error instanceof ObjectStoreError)
     return { code: 'target-failed', message: error.message, exitCode: ExitCode.failed };
   return { code: 'failed', message: messageOf(error), exitCode: ExitCode.failed };

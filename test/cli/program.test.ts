@@ -439,6 +439,7 @@ test('with --json every failure is one JSON document on standard output and noth
     ['get', 'k', '--bogus', '--json'],
     ['set', 'k', '--json'],
     ['keygen', '--json'],
+    ['keygen', '--encryption', '--role', 'node', '--json'],
     ['keygen', '--role', 'king', '--json'],
     ['keygen', '--role', 'node', '--id', 'a b', '--json'],
     ['dev', 'bogus', '--json'],

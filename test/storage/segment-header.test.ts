@@ -82,7 +82,7 @@ test('a data directory in another format is refused: the error names the file, b
     [1, 24],
     [2, 44],
     [2, 68],
-    [4, 76],
+    [5, 76],
   ]) {
     const bytes = encodeManifest(EMPTY_MANIFEST).slice(0, length);
     const other = new Uint8Array(length);
@@ -94,7 +94,9 @@ test('a data directory in another format is refused: the error names the file, b
     const error = t.throws(() => world.open(), { instanceOf: StorageError });
     t.is(error?.code, 'unsupported-format');
     t.is(error?.file, MANIFEST_PATH);
-    t.true(error?.message.startsWith(`log/MANIFEST has format ${version}, and this version of MemDB reads format 3.`));
+    t.true(
+      error?.message.startsWith(`log/MANIFEST has format ${version}, and this version of MemDB reads formats 3 and 4.`),
+    );
     t.regex(error?.message ?? '', /Start the version that wrote it\. .*memdb backup.*memdb restore/);
     t.is(world.image.file(MANIFEST_PATH)?.size, length, 'nothing was touched');
   }

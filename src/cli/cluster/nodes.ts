@@ -4,6 +4,7 @@ import {
   type ApplicationsReport,
   type AtomicDatabaseReport,
   type DatabaseReport,
+  type EncryptionReport,
   type KeysReport,
   type LimitReport,
   type NodeFindings,
@@ -28,6 +29,7 @@ export interface NodeReport {
   readonly formats: NodeFormats | undefined;
   readonly purgeBlock: PurgeBlock | undefined;
   readonly keysFile?: KeysReport | undefined;
+  readonly encryption?: EncryptionReport | undefined;
   readonly findings?: NodeFindings | undefined;
   readonly failuresPerSecond?: Readonly<Record<string, number>> | undefined;
   readonly hungSyncSeconds?: number | undefined;
@@ -120,6 +122,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
     keysFile: status.keysFile as KeysReport | undefined,
+    encryption: status.encryption as EncryptionReport | undefined,
     findings: status.findings as NodeFindings | undefined,
     failuresPerSecond: status.failuresPerSecond as Record<string, number> | undefined,
     hungSyncSeconds: status.hungSyncSeconds as number | undefined,

@@ -1,5 +1,6 @@
 import type { ApplicationsReport } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { formatEncryptionKey, generateEncryptionKey } from '../../config/encryption-keys.js';
 import { readGrants } from '../../config/grants.js';
 import {
   formatKey,
@@ -20,7 +21,8 @@ import { withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 
 interface KeygenOptions {
-  readonly role: KeyRole;
+  readonly role?: KeyRole;
+  readonly encryption?: true;
   readonly id?: string;
   readonly read?: readonly string[];
   readonly write?: readonly string[];
@@ -31,13 +33,17 @@ interface KeygenOptions {
 }
 
 const TIMEOUT_MS = 2000;
+const ACCESS_KEY_OPTIONS = ['role', 'id', 'read', 'write', 'database', 'atomicFrom', 'atomicCount', 'flush'];
 
-/** `memdb keygen --role ROLE [--id NAME]`: generates an access key and prints it as a TOML table for the keys file. */
+/**
+ * `memdb keygen --role ROLE [--id NAME]`: generates an access key and prints it as a TOML table for the keys file.
+ * `memdb keygen --encryption` prints a line for the encryption key file.
+ */
 export function registerKeygen(program: Command, context: CliContext): void {
   program
     .command('keygen')
-    .description('make an access key; append its output to the keys file of every node')
-    .addOption(new Option('--role <role>', 'who the key lets in').choices(keyRoles).makeOptionMandatory())
+    .description('make an access key, whose output belongs in the keys file of every node, or an encryption key')
+    .addOption(new Option('--role <role>', 'who the key lets in').choices(keyRoles))
     .option('--id <name>', 'name of the key (default: the role and four random digits)', parseId)
     .option('--read <prefix>', 'restrict a client key: it may read what begins so; may be repeated', addPrefix)
     .option(
@@ -53,7 +59,15 @@ export function registerKeygen(program: Command, context: CliContext): void {
     )
     .option('--atomic-count <number>', 'with --atomic-from: give it fewer databases than 16', parseNumber)
     .option('--no-flush', 'deny a client key FLUSHDB, FLUSHALL and the other flushes')
-    .action(async ({ role, id, database, flush, ...given }: KeygenOptions) => {
+    .addOption(
+      new Option('--encryption', 'make a key for storage.encryption_key_file instead').conflicts(ACCESS_KEY_OPTIONS),
+    )
+    .action(async ({ role, encryption, id, database, flush, ...given }: KeygenOptions) => {
+      if (encryption) return printEncryptionKey(context);
+      if (role === undefined) {
+        const message = "required option '--role <role>' not specified; --encryption makes a key for the data on disk";
+        throw new CliError('usage', ExitCode.usage, message);
+      }
       const grants = readGrants({ ...given, databases: database, ...(!flush && { flush }) }, role, (message) => {
         const withOptions = message.replace(/atomic_(from|count)/g, '--atomic-$1');
         throw new CliError('usage', ExitCode.usage, withOptions.replace('leave out databases', 'leave out --database'));
@@ -67,6 +81,11 @@ export function registerKeygen(program: Command, context: CliContext): void {
         formatKey(key),
       );
     });
+}
+
+function printEncryptionKey({ report }: CliContext): void {
+  const key = generateEncryptionKey(new SystemRandom());
+  report.result({ id: key.id, secret: Buffer.from(key.secret).toString('hex') }, formatEncryptionKey(key));
 }
 
 /** A key can be made anywhere, also before there is a cluster, so this only warns. */

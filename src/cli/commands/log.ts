@@ -6,10 +6,12 @@ import { History } from '../../backup/history/history.js';
 import { withLocalBackup } from '../../backup/history/read-restore-point.js';
 import { segmentsOf } from '../../backup/local-backup.js';
 import { damageIn } from '../../backup/verify-backup.js';
+import { decrypt } from '../../model/file-cipher.js';
 import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../../model/page.js';
 import { isCompressedImage } from '../../platform/disk/compressed-image.js';
 import { expandFile } from '../../platform/disk/expand-file.js';
 import { DiskError } from '../../ports/disk.js';
+import { storedFileAt, withoutSuffix } from '../../storage/encryption/stored-files.js';
 import { decodeEndNote, END_NOTE_NAME, endNoteReason } from '../../storage/log/end-note.js';
 import { segmentIdOf } from '../../storage/log/segment-header.js';
 import {
@@ -24,6 +26,7 @@ import { shellWord } from '../../terminal/text-table.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import type { CliContext } from '../context/cli-context.js';
 import { openTarget, readOptionsOf } from './backup-target.js';
+import { encryptionKeysOf, type KeyFileOptions, keyFileOption } from './key-file-option.js';
 
 /** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file, whether or not its node runs. */
 export function registerLogCommand(program: Command, context: CliContext): void {
@@ -32,12 +35,13 @@ export function registerLogCommand(program: Command, context: CliContext): void 
     .command('verify')
     .description('check every checksum; exits with 1 when something that was durable is damaged')
     .argument('<file>', 'a segment file, or the directory of a backup')
-    .action(async (file: string) => {
+    .addOption(keyFileOption())
+    .action(async (file: string, options: KeyFileOptions) => {
       if (context.io.isDirectory(file)) {
         await verifyDirectory(file, context);
         return;
       }
-      const { bytes, compressed } = readSegment(file, context);
+      const { bytes, compressed } = readSegment(file, options, context);
       const report = withEndNote(verifySegment(bytes, compressed), file, context);
       context.report.result(verifyReportJson(file, report), `${verifyReportText(file, report)}\n`);
       setExitCodeIfDamaged(report, context);
@@ -46,8 +50,9 @@ export function registerLogCommand(program: Command, context: CliContext): void 
     .command('dump')
     .description('print every record: offset, LSN, kind, stamp, key and value')
     .argument('<file>')
-    .action((file: string) => {
-      const { bytes, compressed } = readSegment(file, context);
+    .addOption(keyFileOption())
+    .action((file: string, options: KeyFileOptions) => {
+      const { bytes, compressed } = readSegment(file, options, context);
       const report = withEndNote(verifySegment(bytes, compressed), file, context);
       const records = [...dumpSegment(bytes)];
       const lines = records.map(recordLine);
@@ -104,9 +109,15 @@ async function verifyDirectory(directory: string, context: CliContext): Promise<
   if (damage.length > 0) context.exitCode = ExitCode.failed;
 }
 
-/** Reads a segment file, and decompresses it if necessary. */
-function readSegment(file: string, context: CliContext): { readonly bytes: Uint8Array; readonly compressed: boolean } {
-  const bytes = context.io.readFile(file);
+/** Reads a segment file, and decrypts and decompresses it if necessary. */
+function readSegment(
+  file: string,
+  options: KeyFileOptions,
+  { io }: CliContext,
+): { readonly bytes: Uint8Array; readonly compressed: boolean } {
+  const bytes = io.readFile(file);
+  const { key } = storedFileAt(file, encryptionKeysOf(options, io));
+  if (key !== undefined) decrypt(key, bytes, 0);
   if (!isCompressedImage(bytes)) return { bytes, compressed: false };
   try {
     return { bytes: expandFile(file, bytes), compressed: true };
@@ -120,7 +131,7 @@ function readSegment(file: string, context: CliContext): { readonly bytes: Uint8
 function withEndNote(report: SegmentReport, file: string, context: CliContext): SegmentReport {
   const note = context.io.readFileIfExists(join(dirname(file), END_NOTE_NAME));
   const end = note && decodeEndNote(note);
-  if (end === undefined || end.segment !== segmentIdOf(basename(file))) return report;
+  if (end === undefined || end.segment !== segmentIdOf(withoutSuffix(basename(file)))) return report;
   if (report.problem?.kind === 'damage' || report.bytes >= end.offset) return report;
   return { ...report, problem: { kind: 'damage', offset: report.bytes, reason: endNoteReason(end) } };
 }

@@ -8,14 +8,18 @@ import { type DatabaseOwners, databaseName } from '../../model/database-names.js
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
+import { SystemRandom } from '../../platform/process/system-random.js';
 import { DiskError } from '../../ports/disk.js';
+import { EncryptedDisk } from '../../storage/encryption/encrypted-disk.js';
+import { listStoredFiles } from '../../storage/encryption/stored-files.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { shellWord, showBytes } from '../../terminal/text-table.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { encryptionKeysOf, type KeyFileOptions, keyFileOption } from './key-file-option.js';
 
-interface SalvageCommandOptions {
+interface SalvageCommandOptions extends KeyFileOptions {
   readonly from: readonly string[];
   readonly to: string;
 }
@@ -27,19 +31,26 @@ export function registerSalvage(program: Command, context: CliContext): void {
     .description('save what is left of a cluster whose majority is gone for good, for memdb restore into a new one')
     .requiredOption('--from <dir...>', 'data directories of its nodes, or copies of them; the nodes must not run')
     .requiredOption('--to <dir>', 'an empty directory, which is made when there is none')
-    .action(async ({ from, to }: SalvageCommandOptions) => {
+    .addOption(keyFileOption())
+    .action(async ({ from, to, ...options }: SalvageCommandOptions) => {
       const { io, report } = context;
+      const keys = encryptionKeysOf(options, io);
+      const parts = from.flatMap((each) =>
+        [1, ...extraProcessNumbers(each)].map((process) => processDirectory(each, process)),
+      );
+      const files = parts.flatMap((directory) => listStoredFiles(io.openDirectory(directory), keys));
       const showProgress = makeProgressPrinter(context);
       const sources: SalvageSource[] = [];
       const disk = io.openDirectory(to);
       disk.lock();
       try {
-        const parts = from.flatMap((each) =>
-          [1, ...extraProcessNumbers(each)].map((process) => processDirectory(each, process)),
-        );
         for (const directory of new Set(parts)) sources.push(openSource(directory, context));
         const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
-        const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
+        const random = new SystemRandom();
+        const decrypted = sources.map((source) => ({ ...source, disk: new EncryptedDisk(source.disk, keys, random) }));
+        const result = salvageLogs({ sources: decrypted, disk, directory: to, nowMs: io.nowMs(), onProgress });
+        if (files.some(({ key }) => key !== undefined))
+          report.note(`memdb: warning: ${to} is not encrypted; remove it once it is restored`);
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
         const backup = { disk, directory: to, manifest: result.manifest };
         const { torn } = await withSpool(

@@ -3,10 +3,13 @@ import { ConfigError } from '../../config/config-error.js';
 import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import { printConfig } from '../../config/print-config.js';
 import { clearIfLeft } from '../../daemon/left-directory.js';
+import { loadEncryptionKeys } from '../../daemon/load-encryption-keys.js';
 import { loadKeys } from '../../daemon/load-keys.js';
 import { faultsOfNodeCertificate, loadNodeTls } from '../../daemon/node-tls.js';
 import type { RunServerOptions } from '../../daemon/run-server.js';
+import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { containerMemory } from '../../platform/process/container-memory.js';
+import { listStoredFiles } from '../../storage/encryption/stored-files.js';
 import type { ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { collectRepeatedOption, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
@@ -78,13 +81,20 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
 
 async function checkConfig(loaded: LoadedConfig, context: CliContext): Promise<void> {
   const keys = loadKeys(loaded.config.auth.keysFile, context.io);
+  const encryption = loadEncryptionKeys(loaded.config, context.io);
+  const { node, storage } = loaded.config;
+  // Without the setting, the key file may still reach the node, as a credential of its service.
+  if (storage.encryptionKeyFile !== undefined) {
+    for (const process of [1, ...extraProcessNumbers(node.dataDir)])
+      listStoredFiles(context.io.openDirectory(processDirectory(node.dataDir, process)), encryption.keys);
+  }
   const tls = loadNodeTls(loaded.config, context.io);
   const faults = await faultsOfNodeCertificate(loaded.config, tls, context.io);
   // The Redis clients of a node that is alone may know it by another name, and trust an authority that it does not.
   const isAlone = loaded.config.cluster.seeds.length === 0 && loaded.config.tls.caFile === undefined;
   if (faults.length > 0 && !isAlone)
     throw new ConfigError(faults.map((message) => ({ source: 'tls.cert', key: 'tls.cert', message })));
-  const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? []), ...faults];
+  const warnings = [...loaded.warnings, ...keys.warnings, ...encryption.warnings, ...(tls?.warnings ?? []), ...faults];
   for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
   context.report.result({ valid: true, warnings }, 'the configuration and the files that it names are valid\n');
 }

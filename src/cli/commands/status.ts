@@ -118,6 +118,7 @@ function statusOf(
       name: ownedAs(owners, one.database) && databaseName(owners, one.database),
     })),
     lastBackupAt: backupMs === 0 ? null : new Date(backupMs).toISOString(),
+    encryption: [...reports].flatMap(([node, report]) => (report ? { node, key: report.encryption?.key ?? null } : [])),
     zones: [...health.zones],
     copiesLost: health.copiesLost,
     partitionsWithoutAllOwners: health.underReplicated,
@@ -156,9 +157,9 @@ function causeAmong(codes: readonly string[], error: unknown): MemDbError | unde
 /** An unresolved node counts as serving, and as a copy of the others in what they all share. */
 function healthOf(topology: ClusterTopology, reports: NodeReports, unresolved: Nodes): ClusterHealth {
   const nodes = new Map<number, NodeHealth>();
-  const { release, formats, keysFile } = [...reports.values()].find((report) => report !== undefined) ?? {};
+  const { release, formats, keysFile, encryption } = [...reports.values()].find((report) => report !== undefined) ?? {};
   for (const { number } of unresolved)
-    nodes.set(number, { serves: true, missing: [], limits: [], release, formats, keysFile });
+    nodes.set(number, { serves: true, missing: [], limits: [], release, formats, keysFile, encryption });
   const failures: Record<string, number> = {};
   for (const [node, report] of reports) {
     if (report === undefined) continue;
@@ -196,12 +197,22 @@ function statusText(status: Status, nowMs: number): string {
     ...(status.room === null ? [] : [['memory', spareRoomText(status.room)]]),
     ...status.zones.map((zone) => ['zone', zoneText(zone)]),
     ...status.atomicDatabases.map((one) => ['database', atomicDatabaseText(one)]),
+    ...encryptionRows(status.encryption),
     ['backup', backupText(status.lastBackupAt, nowMs)],
     ['change', change],
     ...(waiting.length === 0 ? [] : [['waiting', queuedReconfigurationsText(waiting)]]),
     ...(departing.length === 0 ? [] : [['leaving', `node ${departing.join(', ')} hands over what it has`]]),
   ];
   return textTable(rows);
+}
+
+/** One row for each key that nodes encrypt their logs with; none if no node encrypts. */
+function encryptionRows(nodes: Status['encryption']): string[][] {
+  if (nodes.every(({ key }) => key === null)) return [];
+  return [...new Set(nodes.map(({ key }) => key))].map((key) => {
+    const numbers = nodes.filter((one) => one.key === key).map(({ node }) => node);
+    return ['disk', `${key === null ? 'not encrypted' : `encrypted with key ${key}`} on node ${numbers.join(', ')}`];
+  });
 }
 
 function zoneText({ zone, nodes, lagSeconds, lossStopsCluster, holdsAllData }: ZoneSummary): string {

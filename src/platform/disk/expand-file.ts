@@ -1,12 +1,14 @@
-import { type CompressedPlace, DiskError } from '../../ports/disk.js';
+import { decrypt, encrypt } from '../../model/file-cipher.js';
+import { type CompressedPlace, type CompressionKeys, DiskError } from '../../ports/disk.js';
 import { type BlockCodec, loadBlockCodec } from './block-codec.js';
-import { decompressBlockRange, decompressImage } from './compressed-image.js';
+import { compressImage, decompressBlockRange, decompressImage } from './compressed-image.js';
 
 /** Advice for the operator when no codec is installed. */
 const MISSING_CODEC_ADVICE = 'neither of the packages lz4 and lz4-napi is installed: npm install lz4-napi';
 
-/** The content of a compressed file. Throws `DiskError` kind `no-codec` or `damaged`. */
-export function expandFile(path: string, image: Uint8Array): Uint8Array {
+/** The content of a compressed file. `key` decrypts `image` in place. Throws `DiskError` kind `no-codec` or `damaged`. */
+export function expandFile(path: string, image: Uint8Array, key?: Uint8Array): Uint8Array {
+  if (key !== undefined) decrypt(key, image, 0);
   const content = decompressImage(image, requireCodecFor(path));
   if (content instanceof Uint8Array) return content;
   throw checksumError(path, content.damagedAt);
@@ -26,8 +28,16 @@ export function expandFilePart(
   throw checksumError(path, part.damagedAt);
 }
 
+/** The compressed file of the first `bytes` of the file `path`, whose `content` this may change. Throws `no-codec`. */
+export function compressFile(path: string, content: Uint8Array, bytes: number, keys: CompressionKeys = {}): Uint8Array {
+  if (keys.from !== undefined) decrypt(keys.from, content, 0);
+  const image = compressImage(content.subarray(0, bytes), requireCodecFor(path));
+  if (keys.to !== undefined) encrypt(keys.to, image, 0);
+  return image;
+}
+
 /** The codec to compress or expand this file with. Throws `no-codec`. */
-export function requireCodecFor(path: string): BlockCodec {
+function requireCodecFor(path: string): BlockCodec {
   const codec = loadBlockCodec();
   if (codec === undefined) throw missingCodecError(path);
   return codec;

@@ -117,6 +117,12 @@ export function isFile(path: string): boolean {
   return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
 }
 
+/** Whether a file is on the file system that has `directory`, or will have it once it is made. */
+export function isOnSameFileSystem(file: string, directory: string): boolean {
+  if (!existsSync(directory)) return directory !== dirname(directory) && isOnSameFileSystem(file, dirname(directory));
+  return statSync(file).dev === statSync(directory).dev;
+}
+
 /** The bytes of a file of any size, in pieces. Fails with the system's error. */
 export function readFileChunks(path: string): AsyncIterable<Uint8Array> {
   return createReadStream(path, { highWaterMark: 1024 * 1024 });

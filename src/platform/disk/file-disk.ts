@@ -15,7 +15,8 @@ import {
 import { rename, rm, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { callbackify, promisify } from 'node:util';
-import type { CompressedPlace, Disk, DiskError, DiskFile } from '../../ports/disk.js';
+import { encrypt } from '../../model/file-cipher.js';
+import type { CompressedPlace, CompressionKeys, Disk, DiskError, DiskFile } from '../../ports/disk.js';
 import { DiskThread } from '../disk-thread.js';
 import { DirectoryLock } from './directory-lock.js';
 import { DirectorySync } from './directory-sync.js';
@@ -30,6 +31,8 @@ import { listFilesExceptOtherProcesses } from './process-directories.js';
 /** Only the user that runs the node may read its data. */
 const DIRECTORY_MODE = 0o700;
 const RESERVE_FILE_RETRY_MS = 60_000;
+/** Encrypting so many bytes blocks the event loop for half a millisecond. */
+const ENCRYPTED_PIECE_BYTES: number = 512 * 1024;
 
 /**
  * A data directory on a local file system. Neither the lock file nor unfinished files show up in `list`.
@@ -102,10 +105,10 @@ export class FileDisk implements Disk {
     }
   }
 
-  replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void): void {
+  replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void, key?: Uint8Array): void {
     const absolute = this.#absolutePath(path);
     runWithCallback(path, 'replace', done, async () => {
-      await writeAndRename(absolute, bytes);
+      await writeAndRename(absolute, bytes, key);
       await this.#directorySync.sync(dirname(absolute));
     });
   }
@@ -125,6 +128,7 @@ export class FileDisk implements Disk {
     to: string,
     bytes: number,
     done: (error: DiskError | undefined, stored: number) => void,
+    keys?: CompressionKeys,
   ): void {
     const request = {
       kind: 'compress',
@@ -132,12 +136,13 @@ export class FileDisk implements Disk {
       path: this.#absolutePath(to),
       from: this.#absolutePath(from),
       bytes,
+      keys,
     } as const;
     this.#thread.send(request, (error, reply) => done(error, reply.bytes ?? 0));
   }
 
-  readCompressed(path: string): Uint8Array {
-    return expandFile(path, this.read(path));
+  readCompressed(path: string, key?: Uint8Array): Uint8Array {
+    return expandFile(path, this.read(path), key);
   }
 
   readCompressedLater(
@@ -145,8 +150,9 @@ export class FileDisk implements Disk {
     place: CompressedPlace,
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
+    key?: Uint8Array,
   ): void {
-    const request = { kind: 'expand', name: path, path: this.#absolutePath(path), place, bytes: length } as const;
+    const request = { kind: 'expand', name: path, path: this.#absolutePath(path), place, key, bytes: length } as const;
     this.#thread.send(request, (error, { content = new Uint8Array(0), next = place }) => done(error, content, next));
   }
 
@@ -232,15 +238,14 @@ const fsyncAsync = promisify(fsync);
  * Replaces a file atomically (temporary file, sync, rename) in the runtime's thread pool. Does not sync the directory.
  * Only `close` runs in the main thread, since it does not wait for the device and costs less than a thread switch.
  */
-async function writeAndRename(absolute: string, bytes: Uint8Array): Promise<void> {
+async function writeAndRename(absolute: string, bytes: Uint8Array, key: Uint8Array | undefined): Promise<void> {
   const temporary = absolute + TEMPORARY_SUFFIX;
   try {
     const file = await openAsync(temporary, 'w', FILE_MODE);
     try {
       inheritOwner(temporary);
-      for (let at = 0; at < bytes.length; ) {
-        at += (await writeAsync(file, bytes, at, bytes.length - at, at)).bytesWritten;
-      }
+      if (key === undefined) await writeWhole(file, bytes, 0);
+      else await writeEncrypted(file, bytes, key);
       await fsyncAsync(file);
     } finally {
       closeSync(file);
@@ -249,6 +254,22 @@ async function writeAndRename(absolute: string, bytes: Uint8Array): Promise<void
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
+  }
+}
+
+async function writeWhole(file: number, bytes: Uint8Array, position: number): Promise<void> {
+  for (let at = 0; at < bytes.length; ) {
+    at += (await writeAsync(file, bytes, at, bytes.length - at, position + at)).bytesWritten;
+  }
+}
+
+async function writeEncrypted(file: number, bytes: Uint8Array, key: Uint8Array): Promise<void> {
+  const buffer = new Uint8Array(Math.min(bytes.length, ENCRYPTED_PIECE_BYTES));
+  for (let at = 0; at < bytes.length; at += buffer.length) {
+    const piece = buffer.subarray(0, bytes.length - at);
+    piece.set(bytes.subarray(at, at + piece.length));
+    encrypt(key, piece, at);
+    await writeWhole(file, piece, at);
   }
 }
 

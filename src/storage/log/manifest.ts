@@ -11,6 +11,8 @@ const MAGIC_LOW = 0x444d454d; // "MEMD"
 const MAGIC_HIGH = 0x4e414d42; // "BMAN"
 const VERSION_FIELD_OFFSET = 8;
 const VERSION = 3;
+/** The same layout, in a log that may have encrypted files. Releases that cannot read those refuse this version. */
+const ENCRYPTED_VERSION = 4;
 const HEADER_BYTES = 48;
 const ENTRY_BYTES = 24;
 const COMPRESSED_FLAG = 1;
@@ -97,6 +99,20 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return bytes;
 }
 
+/** Whether a valid manifest says that its log may have encrypted files. */
+export function isManifestMarked(manifest: Uint8Array): boolean {
+  return viewOf(manifest).getUint32(VERSION_FIELD_OFFSET, true) === ENCRYPTED_VERSION;
+}
+
+/** A copy of a valid manifest that says whether its log may have encrypted files. */
+export function markManifest(manifest: Uint8Array, mayBeEncrypted: boolean): Uint8Array {
+  const bytes = new Uint8Array(manifest);
+  const [view, end] = [viewOf(bytes), bytes.length - CHECKSUM_BYTES];
+  view.setUint32(VERSION_FIELD_OFFSET, mayBeEncrypted ? ENCRYPTED_VERSION : VERSION, true);
+  view.setInt32(end, contentHash(view, 0, end), true);
+  return bytes;
+}
+
 /**
  * Parses a manifest; undefined if it is truncated or damaged. Throws `unsupported-format` if it has another format
  * version.
@@ -109,8 +125,8 @@ export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   if (view.getUint32(0, true) !== MAGIC_LOW || view.getUint32(4, true) !== MAGIC_HIGH) return undefined;
   if (view.getInt32(end, true) !== contentHash(view, 0, end)) return undefined;
   const version = view.getUint32(VERSION_FIELD_OFFSET, true);
-  if (version !== VERSION) {
-    const message = `${MANIFEST_PATH} has format ${version}, and this version of MemDB reads format ${VERSION}. Start the version that wrote it. To move the data to this one, take a backup there (memdb backup) and restore it here (memdb restore).`;
+  if (version !== VERSION && version !== ENCRYPTED_VERSION) {
+    const message = `${MANIFEST_PATH} has format ${version}, and this version of MemDB reads formats ${VERSION} and ${ENCRYPTED_VERSION}. Start the version that wrote it. To move the data to this one, take a backup there (memdb backup) and restore it here (memdb restore).`;
     throw new StorageError('unsupported-format', MANIFEST_PATH, VERSION_FIELD_OFFSET, message);
   }
   if (end < HEADER_BYTES) return undefined;

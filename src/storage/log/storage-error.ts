@@ -5,6 +5,7 @@
  * - `bad-run`: a run of records from a peer does not verify; nothing of it was stored.
  * - `full`: no space, not even in the reserve for meta records.
  * - `no-codec`: a file is compressed, and nothing is installed that reads it.
+ * - `no-key`: a file is encrypted with a key that was not given.
  * - `io`: the disk failed.
  */
 export type StorageErrorCode =
@@ -14,6 +15,7 @@ export type StorageErrorCode =
   | 'bad-run'
   | 'full'
   | 'no-codec'
+  | 'no-key'
   | 'io';
 
 /** A failure of the log. `file` and `offset` locate it; the message says what the operator can do. */

@@ -114,8 +114,8 @@ function prepareDirectory(disk: Disk): Manifest {
   disk.syncDirectory('');
   const manifest = readManifest(disk);
   if (manifest !== undefined) return manifest;
-  // The manifest is written before the first segment, so a segment without it means damage.
-  const first = disk.list(LOG_DIRECTORY).find((name) => name.endsWith('.seg') || name === END_NOTE_NAME);
+  // The manifest is written before the first segment, so a segment without it means damage. It may be encrypted.
+  const first = disk.list(LOG_DIRECTORY).find((name) => name.includes('.seg') || name === END_NOTE_NAME);
   if (first !== undefined) throw corruptionError(MANIFEST_PATH, 0, `the file is missing although ${first} is there`);
   disk.replace(MANIFEST_PATH, encodeManifest(EMPTY_MANIFEST));
   return EMPTY_MANIFEST;

@@ -25,7 +25,7 @@ export class BaselineRuns {
 
   /** The first failure of a run without a mutant; undefined if it passes. */
   async brokenBy(options: SimulateOptions): Promise<string | undefined> {
-    const name = `${options.workload} ${options.seed}`;
+    const name = `${options.workload} ${options.seed} ${options.encryption}`;
     if (!this.#known.has(name)) this.#known.set(name, (await this.#pool.runOne(options)).broken[0]);
     return this.#known.get(name);
   }
@@ -42,7 +42,7 @@ export async function huntMutant(
   processes: number,
   sound: BaselineRuns,
 ): Promise<Hunt> {
-  const { workload } = mutantOf(name);
+  const { workload, encryption } = mutantOf(name);
   const pool = new WorkerPool(processes, name);
   const unsound: string[] = [];
   let caught: Caught | undefined;
@@ -53,17 +53,17 @@ export async function huntMutant(
     while (caught === undefined && !isOver()) {
       const suspects: RunReport[] = [];
       const give = (): SimulateOptions | undefined =>
-        suspects.length > 0 || isOver() ? undefined : { seed: left.shift() as number, workload };
+        suspects.length > 0 || isOver() ? undefined : { seed: left.shift() as number, workload, encryption };
       await pool.run(give, (report) => {
         seeds++;
         if (report.broken.length > 0) suspects.push(report);
       });
       for (const { seed, broken } of suspects) {
-        const alone = await sound.brokenBy({ seed, workload });
+        const alone = await sound.brokenBy({ seed, workload, encryption });
         if (alone === undefined) caught ??= { seed, seeds, broken: broken[0] };
         else
           unsound.push(
-            `npm run sim -- --seed ${seed}${workload === undefined ? '' : ` --workload ${workload}`}: ${alone}`,
+            `npm run sim -- --seed ${seed}${workload === undefined ? '' : ` --workload ${workload}`}${encryption ? ' --encryption on' : ''}: ${alone}`,
           );
       }
     }

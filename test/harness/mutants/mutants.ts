@@ -7,6 +7,7 @@ import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { DATABASE_MUTANTS } from './mutants-databases.js';
+import { ENCRYPTION_MUTANTS } from './mutants-encryption.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { EVENT_MUTANTS } from './mutants-events.js';
 import { FOLLOW_MUTANTS } from './mutants-follow.js';
@@ -58,6 +59,8 @@ export interface Mutant extends Edit {
   readonly also?: readonly Edit[];
   /** The load that catches it soonest. Default: drawn from the seed. */
   readonly workload?: string;
+  /** Whether the nodes must encrypt their logs. */
+  readonly encryption?: true;
 }
 
 /** All planted bugs. One that is not caught within 500 seeds shows a gap in the simulator. */
@@ -65,6 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WRITE_MUTANTS,
   ...READ_MUTANTS,
   ...STORAGE_MUTANTS,
+  ...ENCRYPTION_MUTANTS,
   ...UPKEEP_MUTANTS,
   ...CUSTODY_MUTANTS,
   ...CLIENT_MUTANTS,

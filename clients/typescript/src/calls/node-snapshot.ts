@@ -72,9 +72,12 @@ export class NodeSnapshot {
     await this.letGo({ id: 0, generation: 0xffffffff, firstLsn: 0, bytes: 0, capacity: 0 });
   }
 
-  /** Tells the node that a backup with this snapshot is complete. The node shows that time in its status and metrics. */
-  async reportBackup(): Promise<void> {
-    await this.#send(nodeRequest(this.number, Opcode.backupDone, new Uint8Array(0), readNothing));
+  /**
+   * Tells the node that a backup with this snapshot is complete. The node shows that time in its status and metrics.
+   * Only a node of 0.8.0 or later may be told that the backup `isEncrypted`.
+   */
+  async reportBackup(isEncrypted = false): Promise<void> {
+    await this.#send(nodeRequest(this.number, Opcode.backupDone, Uint8Array.from(isEncrypted ? [1] : []), readNothing));
   }
 
   /** Releases the whole snapshot. */

@@ -1,5 +1,6 @@
 import { viewOf, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { decrypt } from '../../../../src/model/file-cipher.js';
 import { lengthOf, RecordKind, recordKindLength } from '../../../../src/model/record.js';
 import type { FoundRecord } from '../../../../src/storage/index/found-record.js';
 import { decodeManifest, EMPTY_MANIFEST, MANIFEST_PATH } from '../../../../src/storage/log/manifest.js';
@@ -7,6 +8,7 @@ import { COMPACTED_ID_FIRST, compressedPath, segmentPath } from '../../../../src
 import { dumpSegment } from '../../../../src/storage/recovery/log-inspect.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
+import { storedAt } from '../world/sim-encryption.js';
 import type { SimWorld } from '../world/sim-world.js';
 import { bytesOfKey, type HashedKey, hashedKey } from './hashed-key.js';
 import type { SeenStamp } from './history.js';
@@ -111,16 +113,18 @@ export function isPlainVersionOnDisk(
   const manifest = stored instanceof Uint8Array ? decodeManifest(stored) : EMPTY_MANIFEST;
   if (manifest === undefined) return false;
   const ids = manifest.segments.map(({ id }) => id);
-  for (let id = manifest.nextSegmentId; files.has(segmentPath(id)); id++) ids.push(id);
-  return ids.map(segmentPath).some((path) => {
+  for (let id = manifest.nextSegmentId; files.has(storedAt(image, segmentPath(id)).path); id++) ids.push(id);
+  return ids.some((id) => {
+    const { path, key: fileKey } = storedAt(image, segmentPath(id));
     const content = files.get(path);
     if (!(content instanceof Uint8Array)) return false;
+    if (fileKey !== undefined) decrypt(fileKey, content, 0);
     return [...dumpSegment(content)].some(({ kind, key: found, counter, node, offset }) => {
       const isPlain = kind === 'value' || kind === 'tombstone';
       if (!isPlain || counter !== stamp.counter || node !== stamp.node || Buffer.compare(found, keyBytes) !== 0)
         return false;
       const end = offset + lengthOf(recordKindLength(viewOf(content), offset));
-      return image.holds(path, content, offset, end, offset, cluster.durability === 'sync');
+      return image.holds(path, content, offset, end, offset, cluster.durability === 'sync', fileKey);
     });
   });
 }
@@ -134,9 +138,9 @@ function isOnDisk(world: SimWorld, cluster: SimCluster, name: string, { segment,
   const image = world.disk(name);
   if (segment === undefined || image.isDamaged || cluster.durability === 'none') return true;
   // A compressed file was synced as a whole before it took the place of the other one.
-  if (segment.compressed) return image.has(compressedPath(segment.id));
-  const path = segmentPath(segment.id);
+  if (segment.compressed) return image.has(storedAt(image, compressedPath(segment.id)).path);
+  const { path, key } = storedAt(image, segmentPath(segment.id));
   if (segment.id >= COMPACTED_ID_FIRST && !image.hasDurably(path)) return true;
   const end = offset + lengthOf(recordKindLength(segment.view, offset));
-  return image.holds(path, segment.bytes, offset, end, offset, cluster.durability === 'sync');
+  return image.holds(path, segment.bytes, offset, end, offset, cluster.durability === 'sync', key);
 }

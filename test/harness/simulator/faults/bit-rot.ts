@@ -4,6 +4,7 @@ import { segmentPath } from '../../../../src/storage/log/segment-header.js';
 import type { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimDiskImage } from '../world/sim-disk-image.js';
+import { storedAt } from '../world/sim-encryption.js';
 import type { SimFile } from '../world/sim-file.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -60,7 +61,7 @@ export class BitRot {
     if (name !== this.#victim || this.#damaged === undefined) return false;
     const { id, file } = this.#damaged;
     const disk = this.#world.disk(name);
-    return disk.file(segmentPath(id)) === file && !isSpare(disk, id);
+    return disk.file(storedAt(disk, segmentPath(id)).path) === file && !isSpare(disk, id);
   }
 
   /** Call when the disk of a node is wiped. */

@@ -4,6 +4,7 @@ import { segmentPath } from '../../../../src/storage/log/segment-header.js';
 import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { SimDiskImage } from '../world/sim-disk-image.js';
+import { storedAt } from '../world/sim-encryption.js';
 import type { SimFile } from '../world/sim-file.js';
 
 /** The position of a record in a log. */
@@ -41,7 +42,7 @@ export function flipInMemory({ segment, offset }: Place, byte: number, bit: numb
 
 /** Flips one bit of a record in its file, and returns that file. */
 export function flipInFile(image: SimDiskImage, { segment, offset }: Place, byte: number, bit: number): SimFile {
-  const file = image.file(segmentPath(segment.id));
+  const file = image.file(storedAt(image, segmentPath(segment.id)).path);
   if (file === undefined) throw new Error(`there is no file ${segmentPath(segment.id)} to damage`);
   file.flipBit(offset + byte, bit);
   return file;

@@ -3,6 +3,7 @@ import { DiskError } from '../../../../src/ports/disk.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { SIM_PORT, type SimCluster } from '../world/sim-cluster.js';
 import { SimDisk } from '../world/sim-disk.js';
+import { SIM_ENCRYPTION_KEYS } from '../world/sim-encryption.js';
 import { SimHost } from '../world/sim-host.js';
 import { simLua } from '../world/sim-redis.js';
 import { SimScheduler } from '../world/sim-scheduler.js';
@@ -35,6 +36,7 @@ export function startSecondProcess(cluster: SimCluster, name: string): void {
     }),
     config: { ...config, node: { ...config.node, listen: address, advertise: address } },
     keys: TEST_NODE_KEYS,
+    encryptionKeys: SIM_ENCRYPTION_KEYS,
     onFatal: (error) => {
       throw error;
     },

@@ -30,6 +30,8 @@ export type SimFault =
   | 'clock-jump'
   | 'clock-drift'
   | 'epoch-late'
+  | 'key-changed'
+  | 'conversion-cut'
   | 'older-member';
 
 /** What goes on all the time, or follows from a dead node, a cut link or a hung disk that stays so. */

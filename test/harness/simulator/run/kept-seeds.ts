@@ -150,6 +150,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   order: [792747560, 792747574, 447056893],
 };
 
+/** The kept seeds in which nodes encrypt. */
+const ENCRYPTING: readonly number[] = [];
+
 /** The long tests run the last seed of these loads, and the extended tests all other seeds. */
 const LOADS_IN_CI = ['any', 'atomic', 'counters', 'serial-moves', 'spreading', 'watch-moves'];
 
@@ -161,9 +164,10 @@ export function testKeptSeeds(tier: 'long' | 'extended'): void {
       // A seed was kept for what it does on the bare cluster, unless its name says otherwise.
       const isLoad = askedBy(kind) !== undefined && !kind.endsWith('-inside');
       const workload = kind === 'any' ? undefined : isLoad ? `${kind}-outside` : kind;
-      const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed}`;
+      const encryption = ENCRYPTING.includes(seed);
+      const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed} --encryption ${encryption ? 'on' : 'off'}`;
       test.serial(`a simulated cluster keeps all its guarantees with a regression seed: ${command}`, async (t) => {
-        t.deepEqual((await simulate({ seed, workload })).broken, []);
+        t.deepEqual((await simulate({ seed, workload, encryption })).broken, []);
       });
     }
   }

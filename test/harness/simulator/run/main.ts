@@ -42,14 +42,14 @@ async function main(args: readonly string[]): Promise<number> {
 }
 
 async function runAll(pool: WorkerPool, options: SimOptions, first: number): Promise<Summary> {
-  const { seeds, minutes, workload, trace } = options;
+  const { seeds, minutes, workload, encryption, trace } = options;
   const summary = new Summary();
   const startedMs = performance.now();
   let shownMs = startedMs;
   let next = 0;
   const give = (): SimulateOptions | undefined => {
     if (next === seeds) return undefined;
-    return { seed: first + next++, minutes, workload, trace: trace && seeds === 1 ? 'all' : undefined };
+    return { seed: first + next++, minutes, workload, encryption, trace: trace && seeds === 1 ? 'all' : undefined };
   };
   await pool.run(give, (report) => {
     summary.add(report);
@@ -90,8 +90,8 @@ async function show(options: SimOptions, report: RunReport): Promise<void> {
   if (options.trace) return;
   const again = new WorkerPool(1);
   try {
-    const { minutes, workload } = options;
-    const { trace, hash } = await again.runOne({ seed, minutes, workload, trace: 'around' });
+    const { minutes, workload, encryption } = options;
+    const { trace, hash } = await again.runOne({ seed, minutes, workload, encryption, trace: 'around' });
     if (hash !== report.hash) console.log(`  NOT REPRODUCED: trace hash ${hash} instead of ${report.hash}`);
     for (const line of trace.slice(-TRACE_LINES_SHOWN)) console.log(`  ${line}`);
   } finally {
@@ -99,10 +99,11 @@ async function show(options: SimOptions, report: RunReport): Promise<void> {
   }
 }
 
-function command({ minutes, workload }: SimOptions, seed: number): string {
+function command({ minutes, workload, encryption }: SimOptions, seed: number): string {
   const rest = [
     ...(minutes === undefined ? [] : [`--minutes ${minutes}`]),
     ...(workload === undefined ? [] : [`--workload ${workload}`]),
+    ...(encryption === undefined ? [] : [`--encryption ${encryption ? 'on' : 'off'}`]),
   ];
   return ['npm run sim -- --seed', seed, ...rest].join(' ');
 }

@@ -15,6 +15,7 @@ export const USAGE: string = `npm run sim -- [options]
                    A load draws its topology and its formats, unless suffixes name them, as in redis-moves-upgrade3:
                    -${MEMBERSHIPS.join(', -')}; -zones; -formatN stays in format N, -upgradeN begins in it;
                    -inside runs it in applications, -outside on the bare cluster
+  --encryption E   on or off: whether nodes encrypt, and change keys; default: in a quarter of the seeds above 1000
   --trace          with --seed: print all that happens
   --processes P    default: one for each core`;
 
@@ -23,6 +24,7 @@ export interface SimOptions {
   readonly seeds: number;
   readonly minutes: number | undefined;
   readonly workload: string | undefined;
+  readonly encryption: boolean | undefined;
   readonly trace: boolean;
   readonly processes: number;
 }
@@ -40,11 +42,13 @@ export function simOptionsOf(args: readonly string[]): SimOptions {
       seeds: { type: 'string' },
       minutes: { type: 'string' },
       workload: { type: 'string' },
+      encryption: { type: 'string' },
       trace: { type: 'boolean' },
       processes: { type: 'string' },
     },
   });
-  const { workload } = values;
+  const { workload, encryption } = values;
+  if (![undefined, 'on', 'off'].includes(encryption)) throw new Error(`--encryption is on or off, not ${encryption}`);
   if (workload !== undefined && !SCENARIOS.has(workload) && askedBy(workload) === undefined) {
     throw new Error(`there is no workload ${workload}; there are ${WORKLOADS.join(', ')}`);
   }
@@ -56,6 +60,7 @@ export function simOptionsOf(args: readonly string[]): SimOptions {
     seeds: values.seeds === undefined ? (seed === undefined ? SEEDS : 1) : whole('--seeds', values.seeds, 1),
     minutes,
     workload,
+    encryption: encryption === undefined ? undefined : encryption === 'on',
     trace: values.trace === true,
     processes: values.processes === undefined ? availableParallelism() : whole('--processes', values.processes, 1),
   };

@@ -17,6 +17,7 @@ import { BrokenPromises } from '../checks/broken-promise.js';
 import { Journal } from '../checks/journal.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
+import { drawEncryption } from '../faults/key-changes.js';
 import { OlderNodes } from '../faults/older-nodes.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimZones } from '../world/sim-zones.js';
@@ -45,7 +46,7 @@ const WAIT_MS_MAX = 90_000;
  * empty disks, and new nodes join. An application and the backups of both sides go through all that.
  */
 export function simulatePromotions(options: SimulateOptions): Promise<RunReport> {
-  return new Run(options.seed).play(options, 'promotions', 1);
+  return new Run(options).play(options, 'promotions', 1);
 }
 
 class Run extends ClientRun {
@@ -67,7 +68,7 @@ class Run extends ClientRun {
   /** The epoch in which a survivor was last asked for the promotion. */
   #base: WireTopology | undefined;
 
-  constructor(seed: number) {
+  constructor({ seed, encryption }: SimulateOptions) {
     super(seed, 'promotions');
     this.#shape = SHAPES[seed % SHAPES.length];
     const [members, replicationFactor, lost] = this.#shape;
@@ -77,6 +78,7 @@ class Run extends ClientRun {
       initialMembers: this.#isEmptied ? 1 : members,
       bootstrapWaitMs: 3000,
       hasOneOrder: true,
+      encryption: drawEncryption(this.world, encryption),
       replicationFactor,
       awaits: true,
       hasUsualFuel: true,

@@ -35,3 +35,9 @@ for (const workload of [
     t.deepEqual(broken, [], `npm run sim -- --workload ${workload} --seed 1`);
   });
 }
+
+test('a simulated cluster keeps all its guarantees while its nodes encrypt, and change keys across power cuts', async (t) => {
+  const { broken, faults } = await simulate({ seed: 1, workload: 'default-moves-inside', encryption: true });
+  t.deepEqual(broken, [], 'npm run sim -- --workload default-moves-inside --seed 1 --encryption on');
+  t.true(faults['conversion-cut'] > 0);
+});

@@ -16,6 +16,8 @@ export interface SimulateOptions {
   readonly workload?: string | undefined;
   /** Virtual minutes of load. */
   readonly minutes?: number | undefined;
+  /** Whether the nodes of a load or of `promotions` encrypt their logs; default: drawn from the seed. */
+  readonly encryption?: boolean | undefined;
   /** Records a readable trace: all of it, or the part around the first broken promise. */
   readonly trace?: 'all' | 'around' | undefined;
 }

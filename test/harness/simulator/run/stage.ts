@@ -22,6 +22,7 @@ import { noteLogPages } from '../checks/watched-logs.js';
 import { WatermarkWatch } from '../checks/watermark-watch.js';
 import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
+import { drawEncryption } from '../faults/key-changes.js';
 import { LateEpochs } from '../faults/late-epochs.js';
 import { NodeKeyFiles } from '../faults/node-key-files.js';
 import { drawFormats, type FormatLimits, type Formats, OlderNodes } from '../faults/older-nodes.js';
@@ -125,6 +126,7 @@ export class Stage {
     const { nodes, replicationFactor, spares, valueBytesMax, segmentBytes, partitions, compression } = profile;
     const { memoryBytesMax, entriesMax, eviction, serialOperationsMax } = profile;
     const names = Array.from({ length: nodes + spares }, (_, index) => `n${index + 1}`);
+    const encryption = drawEncryption(world, options.encryption);
     const drops = random.fork('drops');
     const { collections } = profile;
     const { hasProcesses } = formatLimits;
@@ -142,6 +144,7 @@ export class Stage {
       valueBytesMax,
       partitions,
       compression,
+      encryption,
       memoryBytesMax,
       entriesMax,
       eviction,

@@ -10,6 +10,7 @@ import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { failureOfLine, PLANTED } from '../../support/unexpected-errors.js';
 import { AnswerWatch } from '../checks/answer-watch.js';
+import { KeyChanges } from '../faults/key-changes.js';
 import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
 import { simLua, simRedis } from './sim-redis.js';
@@ -45,6 +46,8 @@ export interface SimClusterOptions {
   readonly entriesMax?: number;
   readonly eviction?: 'reject' | 'lru' | 'allkeys-lru';
   readonly compression?: boolean;
+  /** Nodes encrypt their logs, and get other keys at their restarts. */
+  readonly encryption?: boolean;
   /** Storage settings of one node that differ from those above. Called at each start and reload. */
   readonly storageOf?: (name: string) => Partial<NodeConfig['storage']> | undefined;
   readonly serialOperationsMax?: number;
@@ -111,11 +114,13 @@ export class SimCluster {
   /** Nodes that lost their disk. They no longer act as initial members. */
   readonly #wiped: Set<string> = new Set();
   readonly #older: Set<string> = new Set();
+  readonly #keyChanges: KeyChanges | undefined;
 
   constructor(world: SimWorld, options: SimClusterOptions) {
     this.world = world;
     this.#options = options;
     this.names = Array.from({ length: options.nodes }, (_, index) => `n${index + 1}`);
+    this.#keyChanges = options.encryption ? new KeyChanges(world, this.durability === 'sync') : undefined;
   }
 
   get durability(): 'sync' | 'interval' | 'none' {
@@ -182,6 +187,7 @@ export class SimCluster {
     for (const name of names) {
       if (this.#options.isRetired?.(name) === true) continue;
       this.#options.onStarting?.(name);
+      const encryptionKeys = this.#keyChanges?.onStarting(name);
       const ports = this.world.createPorts(name, this.#options.redis || this.#options.awaits);
       this.#ports.set(name, ports);
       const { onLine } = this.#options;
@@ -206,6 +212,7 @@ export class SimCluster {
             : undefined,
         lua: simLua(ports, this.#options.hasUsualFuel, () => this.hasSlowThreads),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
+        encryptionKeys,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {
           this.keyPairs++;
@@ -244,6 +251,7 @@ export class SimCluster {
       const { dropMs } = this.#options;
       if (dropMs !== undefined && node.store !== undefined) slowDrops(node.store, ports.timers, dropMs);
       // `start` reads the log synchronously.
+      this.#keyChanges?.onStarted(name);
       this.#options.onRecovered?.(name, node);
     }
   }
@@ -310,12 +318,14 @@ export class SimCluster {
   }
 
   crash(name: string, options?: SimCrashOptions): void {
+    this.#keyChanges?.check(name);
     this.#options.onEnd?.(name, this.node(name));
     this.world.crash(name, options);
   }
 
   /** Ends the process of a node that has drained. */
   stop(name: string): void {
+    this.#keyChanges?.check(name);
     this.#options.onEnd?.(name, this.node(name));
     this.world.stop(name);
   }

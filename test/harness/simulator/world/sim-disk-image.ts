@@ -53,6 +53,8 @@ export class SimDiskImage {
   lockedBy: SimHost | undefined;
   /** Bits were flipped in its files, or in the memory of its process. */
   isDamaged = false;
+  /** A power cut or a failed write tears a sector only at a multiple of this. */
+  tearBytes = 1;
   readonly #random: SimRandom;
   readonly #faults: SimFaultCounters;
   #names: Map<string, Entry> = new Map();
@@ -133,10 +135,18 @@ export class SimDiskImage {
   }
 
   /** Whether the file has `bytes[start, end)` at `position` now and, with `durably`, after any power cut. */
-  holds(path: string, bytes: Uint8Array, start: number, end: number, position: number, durably: boolean): boolean {
+  holds(
+    path: string,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    position: number,
+    durably: boolean,
+    key?: Uint8Array,
+  ): boolean {
     const file = this.file(path);
     if (file === undefined || (durably && !this.hasDurably(path))) return false;
-    return file.holds(bytes, start, end, position, durably);
+    return file.holds(bytes, start, end, position, durably, key);
   }
 
   /** Simulates a power cut: a random share of the unsynced sectors and names is lost. */
@@ -154,7 +164,7 @@ export class SimDiskImage {
       if (!this.hasDirectory(parentOf(path))) this.#names.delete(path);
     }
     for (const entry of this.#names.values()) {
-      if (entry !== 'directory') entry.losePower(random, lossRate, this.#faults);
+      if (entry !== 'directory') entry.losePower(random, lossRate, this.#faults, this.tearBytes);
     }
   }
 

@@ -1,7 +1,18 @@
+import { decrypting, encrypt } from '../../../../src/model/file-cipher.js';
 import { loadBlockCodec } from '../../../../src/platform/disk/block-codec.js';
-import { compressImage } from '../../../../src/platform/disk/compressed-image.js';
-import { expandFile, expandFilePart, missingCodecError } from '../../../../src/platform/disk/expand-file.js';
-import { type CompressedPlace, type Disk, DiskError, type DiskFile } from '../../../../src/ports/disk.js';
+import {
+  compressFile,
+  expandFile,
+  expandFilePart,
+  missingCodecError,
+} from '../../../../src/platform/disk/expand-file.js';
+import {
+  type CompressedPlace,
+  type CompressionKeys,
+  type Disk,
+  DiskError,
+  type DiskFile,
+} from '../../../../src/ports/disk.js';
 import type { SimFaultCounters } from '../faults/sim-faults.js';
 import { parentOf, type SimDiskImage } from './sim-disk-image.js';
 import { SIM_EVENT, SimCall } from './sim-event.js';
@@ -108,7 +119,7 @@ export class SimDisk implements Disk {
     scheduler.schedule(new SimCall(host, SIM_EVENT.disk, finish), scheduler.nowMs + delayMs);
   }
 
-  replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void): void {
+  replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void, key?: Uint8Array): void {
     const { faults, trace } = this.#context;
     const image = ownImage(this.#context);
     const name = normal(path);
@@ -126,6 +137,7 @@ export class SimDisk implements Disk {
       } else if (this.#syncFails()) {
         done(new DiskError('io', path, `syncing ${path} failed`));
       } else {
+        if (key !== undefined) encrypt(key, expected, 0);
         // The new name can be lost until the directory is synced.
         image.set(name, new SimFile(expected));
         this.#inBackground(0, () => {
@@ -141,6 +153,7 @@ export class SimDisk implements Disk {
     to: string,
     bytes: number,
     done: (error: DiskError | undefined, stored: number) => void,
+    keys?: CompressionKeys,
   ): void {
     const { faults } = this.#context;
     const image = ownImage(this.#context);
@@ -155,12 +168,11 @@ export class SimDisk implements Disk {
         done(new DiskError('io', to, `${from} ends before byte ${bytes}`), 0);
         return;
       }
-      const codec = loadBlockCodec();
-      if (codec === undefined) {
+      if (loadBlockCodec() === undefined) {
         done(missingCodecError(from), 0);
         return;
       }
-      const compressed = compressImage(source.content().subarray(0, bytes), codec);
+      const compressed = compressFile(from, source.content(), bytes, keys);
       if (compressed.length > image.freeBytes()) {
         faults.bump('disk-full');
         done(new DiskError('full', to, `no room for ${to}`), 0);
@@ -174,8 +186,8 @@ export class SimDisk implements Disk {
     });
   }
 
-  readCompressed(path: string): Uint8Array {
-    return expandFile(path, this.read(path));
+  readCompressed(path: string, key?: Uint8Array): Uint8Array {
+    return expandFile(path, this.read(path), key);
   }
 
   readCompressedLater(
@@ -183,6 +195,7 @@ export class SimDisk implements Disk {
     place: CompressedPlace,
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
+    key?: Uint8Array,
   ): void {
     this.#inBackground(length, () => {
       try {
@@ -191,7 +204,7 @@ export class SimDisk implements Disk {
           const target = new Uint8Array(bytes);
           return target.subarray(0, file.read(target, 0, bytes, at));
         };
-        const { content, next } = expandFilePart(path, read, place, length);
+        const { content, next } = expandFilePart(path, decrypting(key, read), place, length);
         done(undefined, content, next);
       } catch (error) {
         if (!(error instanceof DiskError)) throw error;
@@ -307,17 +320,18 @@ class SimDiskFile implements DiskFile {
     this.#unsyncedBytes += length;
     trace.word(position);
     trace.bytes(source, offset, offset + length);
+    const whole = (bytes: number): number => bytes - (bytes % image.tearBytes);
     if (image.behaviour.failWrites > 0) {
       image.behaviour.failWrites--;
       faults.bump('write-failed');
-      this.#file.write(source, offset, random.below(length), position);
+      this.#file.write(source, offset, whole(random.below(length)), position);
       throw new DiskError('io', this.path, `writing to ${this.path} failed`);
     }
     const growth = Math.max(0, position + length - this.#file.size);
     const free = growth === 0 ? 0 : image.freeBytes();
     if (growth > free) {
       faults.bump('disk-full');
-      this.#file.write(source, offset, Math.max(0, length - (growth - free)), position);
+      this.#file.write(source, offset, whole(Math.max(0, length - (growth - free))), position);
       throw new DiskError('full', this.path, `no room to write to ${this.path}`);
     }
     this.#file.write(source, offset, length, position);

@@ -1,3 +1,4 @@
+import { decrypting } from '../../../../src/model/file-cipher.js';
 import type { SimFaultCounters } from '../faults/sim-faults.js';
 import type { SimRandom } from './sim-random.js';
 
@@ -42,11 +43,11 @@ export class SimFile {
     return this.#bytes.slice(0, this.#size);
   }
 
-  /** Whether the file has `bytes[start, end)` at `position` now and, with `durably`, after any power cut. */
-  holds(bytes: Uint8Array, start: number, end: number, position: number, durably: boolean): boolean {
+  /** Whether the file has `bytes[start, end)` at `position` now and, with `durably`, after any power cut. `key` decrypts it. */
+  holds(bytes: Uint8Array, start: number, end: number, position: number, durably: boolean, key?: Uint8Array): boolean {
     if (position + (end - start) > this.#size) return false;
-    if (!isAt(this.#bytes, position, bytes, start, end)) return false;
-    return !durably || [...this.#layers, this.#open].every((layer) => keeps(layer, bytes, start, end, position));
+    if (!isAt(this.#bytes.subarray(0, this.#size), 0, position, bytes.subarray(start, end), key)) return false;
+    return !durably || [...this.#layers, this.#open].every((layer) => keeps(layer, bytes, start, end, position, key));
   }
 
   read(target: Uint8Array, offset: number, length: number, position: number): number {
@@ -94,7 +95,7 @@ export class SimFile {
   }
 
   /** Simulates a power cut: each unsynced sector may fall back to an older version, and one may be torn. */
-  losePower(random: SimRandom, lossRate: number, faults: SimFaultCounters): void {
+  losePower(random: SimRandom, lossRate: number, faults: SimFaultCounters, tearBytes = 1): void {
     const layers = [this.#open, ...this.#layers.toReversed()];
     const sizeBefore = layers[layers.length - 1].sizeBefore;
     if (sizeBefore < this.#size && random.chance(lossRate)) this.#truncate(random, sizeBefore);
@@ -106,7 +107,7 @@ export class SimFile {
     }
     const torn = random.chance(0.5) ? random.below(lost.length) : -1;
     for (const [index, { sector, older }] of lost.entries()) {
-      const kept = index === torn ? random.below(SECTOR_BYTES) : 0;
+      const kept = index === torn ? random.below(SECTOR_BYTES / tearBytes) * tearBytes : 0;
       faults.bump(index === torn ? 'sector-torn' : 'sector-lost');
       const position = sector * SECTOR_BYTES;
       if (position < this.#size) this.#bytes.set(older.subarray(kept), position + kept);
@@ -139,7 +140,14 @@ export class SimFile {
 }
 
 /** Whether `bytes[start, end)` would stay at `position` if any sectors of the layer were undone. */
-function keeps(layer: SimFileLayer, bytes: Uint8Array, start: number, end: number, position: number): boolean {
+function keeps(
+  layer: SimFileLayer,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  position: number,
+  key: Uint8Array | undefined,
+): boolean {
   if (layer.before.size === 0) return true;
   const endPosition = position + (end - start);
   if (layer.sizeBefore < endPosition) return false;
@@ -148,12 +156,23 @@ function keeps(layer: SimFileLayer, bytes: Uint8Array, start: number, end: numbe
     if (before === undefined) continue;
     const from = Math.max(position, sector * SECTOR_BYTES);
     const to = Math.min(endPosition, (sector + 1) * SECTOR_BYTES);
-    if (!isAt(before, from - sector * SECTOR_BYTES, bytes, start + from - position, start + to - position))
-      return false;
+    const part = bytes.subarray(start + from - position, start + to - position);
+    if (!isAt(before, sector * SECTOR_BYTES, from, part, key)) return false;
   }
   return true;
 }
 
-function isAt(bytes: Uint8Array, at: number, other: Uint8Array, start: number, end: number): boolean {
-  return Buffer.compare(bytes.subarray(at, at + end - start), other.subarray(start, end)) === 0;
+/** Whether `stored`, which lies at `storedAt` in a file, has `expected` at the file's `position`. */
+function isAt(
+  stored: Uint8Array,
+  storedAt: number,
+  position: number,
+  expected: Uint8Array,
+  key: Uint8Array | undefined,
+): boolean {
+  const read = decrypting(key, (from, length) => {
+    const part = stored.subarray(from - storedAt, from - storedAt + length);
+    return key === undefined ? part : new Uint8Array(part);
+  });
+  return Buffer.compare(read(position, expected.length), expected) === 0;
 }

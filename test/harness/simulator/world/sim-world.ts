@@ -105,7 +105,7 @@ export class SimWorld {
    * Starts a process on the machine `name`, with the disk that earlier processes of that name left. Set `awaits` if its
    * code uses promises, so that `play` runs their continuations.
    */
-  createPorts(name: string, awaits = false): SimPorts {
+  createPorts(name: string, awaits = false, image: SimDiskImage = this.disk(name)): SimPorts {
     if (this.#hosts.get(name)?.alive) throw new Error(`${name} runs already: crash or stop it first`);
     const host = new SimHost(name, ++this.#hostsMade);
     host.awaits = awaits;
@@ -125,7 +125,7 @@ export class SimWorld {
         random: random.fork('disk'),
         faults: this.faults,
         host,
-        image: this.disk(name),
+        image,
       }),
       transport: new SimTransport(this.network, host),
       telemetry,
