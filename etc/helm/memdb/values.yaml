@@ -42,6 +42,10 @@ keys:
   # A secret with the entry keys.toml. Empty: the first installation makes the secret NAME-keys.
   existingSecret: ""
 
+encryption:
+  # A secret with the entry encryption.key, with which the nodes encrypt their volumes (docs/reference/encryption.md of MemDB).
+  existingSecret: ""
+
 tls:
   enabled: false
   # A secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. Empty: the chart makes the secret NAME-tls

@@ -20,6 +20,7 @@ const EVERYTHING = {
   antiAffinity: 'preferred',
   zones: { spread: 'required' },
   tls: { enabled: true },
+  encryption: { existingSecret: 'disk-key' },
   networkPolicy: { enabled: true },
   persistence: { storageClass: 'fast' },
   config: {
@@ -129,6 +130,19 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   const keys = rings.flatMap((ring) => (['node', 'client', 'admin'] as const).flatMap((role) => ring.all(role)));
   t.is(new Set(keys.map(({ secret }) => String(secret))).size, 6);
   t.deepEqual(ofKind(render(t, { ...LEAST, tls: { enabled: true, existingSecret: 'mine' } }), 'Secret'), []);
+});
+
+test('only the nodes get the encryption key', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const objects = render(t, EVERYTHING);
+  const holders = objects.filter((object) => JSON.stringify(object).includes('disk-key'));
+  t.deepEqual(holders, ofKind(objects, 'StatefulSet'));
+  const { volumes, containers } = holders[0].spec.template.spec;
+  const { name, secret } = volumes.find((volume: Document) => volume.secret?.secretName === 'disk-key');
+  const { mountPath } = containers[0].volumeMounts.find((mount: Document) => mount.name === name);
+  t.is(nodeConfig(objects).config.storage.encryptionKeyFile, `${mountPath}/${secret.items[0].path}`);
+  for (const values of [{}, { encryption: null }])
+    t.is(nodeConfig(render(t, values)).config.storage.encryptionKeyFile, undefined);
 });
 
 test('a trial fits one small machine, and keeps the memory limit', (t) => {

@@ -1,5 +1,7 @@
 {{- $name := include "memdb.name" . -}}
 {{- $scheme := include "memdb.nodeScheme" . -}}
+{{- /* The values that --reuse-values takes from an earlier chart lack this section. */ -}}
+{{- $encryptionSecret := (.Values.encryption | default dict).existingSecret -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,6 +20,13 @@ spec:
       {{- include "memdb.podMetadata" (list . "node") | nindent 6 }}
     spec:
       {{- include "memdb.podSpec" . | nindent 6 }}
+        {{- with $encryptionSecret }}
+        - name: encryption
+          secret:
+            secretName: {{ quote . }}
+            items: [{ key: encryption.key, path: encryption.key }]
+            defaultMode: 256 # 0400
+        {{- end }}
       terminationGracePeriodSeconds: 30
       affinity:
         podAntiAffinity:
@@ -126,6 +135,9 @@ spec:
             # Two thirds of what the memory limit leaves beyond 384 MiB for each process.
             - { name: MEMDB_STORAGE_MAX_MEMORY, value: {{ include "memdb.maxMemory" . }} }
             {{- end }}
+            {{- if $encryptionSecret }}
+            - { name: MEMDB_STORAGE_ENCRYPTION_KEY_FILE, value: /etc/memdb-encryption/encryption.key }
+            {{- end }}
             {{- with include "memdb.configEnvironment" . | trim }}
             {{- nindent 12 . }}
             {{- end }}
@@ -152,6 +164,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
             {{- include "memdb.mounts" . | nindent 12 }}
+            {{- if $encryptionSecret }}
+            - { name: encryption, mountPath: /etc/memdb-encryption, readOnly: true }
+            {{- end }}
   # The volume of a pod that is scaled away stays, so that a scale-down without a handover can be undone.
   volumeClaimTemplates:
     - metadata: { name: data }
