@@ -3,6 +3,7 @@ import { attempt, type Context, OTHER, type Part, profileFolder } from '../conte
 import { startCalls } from '../generators/generator-handle.js';
 import type { CallsSetup } from '../generators/jobs.js';
 import { createApplication } from '../peers/application.js';
+import { encryptingEnvironment } from '../peers/encryption.js';
 import { startEtcd } from '../peers/etcd.js';
 import { type MemdbPeer, startMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
@@ -33,7 +34,7 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'crowd-get': [{ call: 'get', callers: 3000, clients: 3 }],
   'hot-update': [{ call: 'hot-update' }],
 };
-const CHOICES = { loads: Object.keys(LOADS), peers: ['valkey', 'etcd', 'application', 'tls'] };
+const CHOICES = { loads: Object.keys(LOADS), peers: ['valkey', 'etcd', 'application', 'tls', 'encryption'] };
 const CALLERS = 64;
 const COMPILED_SECONDS = 15;
 /** Each load and store has so many key numbers to itself. */
@@ -46,7 +47,7 @@ interface Store extends Pick<CallsSetup, 'library' | 'url' | 'checkout'> {
 
 export const calls: Part = {
   about:
-    'the TypeScript client on three nodes, beside ioredis on a durable Valkey, etcd3 on etcd, an application and TLS',
+    'the TypeScript client on three nodes, beside ioredis on a durable Valkey, etcd3 on etcd, an application, TLS and encryption on disk',
   choices: CHOICES,
   takesOther: true,
   async measure(context) {
@@ -92,6 +93,10 @@ async function startStores(context: Context): Promise<Store[]> {
     const setUp = async (ports: readonly number[]) => ports.map(() => ({ settings, environment: {} }));
     const peer = await startMemdb(children, { ...three, setUp, ca: settings['tls.ca'] });
     stores.push({ name: 'MemDB with TLS', library: 'memdb', url: peer.url, peer });
+  }
+  if (peers.includes('encryption')) {
+    const peer = await startMemdb(children, { ...three, environment: encryptingEnvironment(children) });
+    stores.push({ name: 'MemDB with encryption', library: 'memdb', url: peer.url, peer });
   }
   const checkout = options.otherCheckout;
   if (checkout !== undefined) {

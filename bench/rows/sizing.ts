@@ -4,7 +4,8 @@ import { attempt, type Context, type Part, profileFolder } from '../context.js';
 import { keyText } from '../generators/key-space.js';
 import { repeat } from '../generators/load.js';
 import { redisPassword } from '../generators/redis-opening.js';
-import { memdbMetric, withMemdb } from '../peers/memdb.js';
+import { encryptingEnvironment } from '../peers/encryption.js';
+import { type MemdbPeer, memdbMetric, withMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { redisCommand } from '../peers/redis-command.js';
 import { startValkey, valkeyUsedMemory } from '../peers/valkey.js';
@@ -16,7 +17,7 @@ import { inRounds, type Side } from './rounds.js';
 import { rowOfFigures } from './row.js';
 import { PLAIN_SET } from './workload-loads.js';
 
-const CHOICES = { loads: ['keys', ...STORES] };
+const CHOICES = { loads: ['keys', 'encryption', ...STORES] };
 /** So many overwrites for each key come before the measured ones. */
 const [SETTLING_SHARE, MEASURED_SHARE] = [0.7, 0.5];
 const VALUE_BYTES = 400;
@@ -27,11 +28,14 @@ const SAMPLES = 10;
 const POLL_MS = 5;
 
 export const sizing: Part = {
-  about: 'on one node: memory and disk for each key, the time of a restart, and overwrites at half and at full use',
+  about:
+    'on one node: memory and disk for each key, the time of a restart, also with encryption, and overwrites at half and at full use',
   choices: CHOICES,
   async measure(context) {
     for (const load of chosen(context.options.choices, CHOICES, 'loads'))
-      await attempt(context, `sizing, ${load}`, () => (load === 'keys' ? sizingRows(context) : useOf(context, load)));
+      await attempt(context, `sizing, ${load}`, () =>
+        load === 'keys' ? sizingRows(context) : load === 'encryption' ? encryptionRow(context) : useOf(context, load),
+      );
   },
 };
 
@@ -97,14 +101,7 @@ async function sizingRows(context: Context): Promise<void> {
       profileDirectory: profileFolder(context, `sizing-${database}`),
     } as const;
     const ours = await withMemdb(children, options, async (memdb) =>
-      footprintOf(context, await pipelinesTo(context, memdb, database), {
-        ...memdb,
-        ports: memdb.redisPorts,
-        directory: memdb.dataDirectories[0],
-        opening: `AUTH ${redisPassword(memdb.credentials)}\r\nSELECT ${database}\r\n`,
-        accountedBytes: () => memdbMetric(memdb.httpPorts[0], 'memdb_accounted_bytes'),
-        launch: () => memdb.launch(0),
-      }),
+      footprintOf(context, await pipelinesTo(context, memdb, database), serverOf(memdb, database)),
     );
     for (const [at, measure] of MEASURES.entries())
       rows.push(rowOfFigures(`${title}, empty: ${measure}`, 'MiB', 'Valkey', ours.emptyMib[at], theirs.emptyMib[at]));
@@ -115,6 +112,39 @@ async function sizingRows(context: Context): Promise<void> {
         );
     rows.push(rowOfFigures(`${title}, restart`, 'seconds', 'Valkey', ours.restartSeconds, theirs.restartSeconds));
   }
+}
+
+function serverOf(memdb: MemdbPeer, database: number): Server {
+  return {
+    ...memdb,
+    ports: memdb.redisPorts,
+    directory: memdb.dataDirectories[0],
+    opening: `AUTH ${redisPassword(memdb.credentials)}\r\nSELECT ${database}\r\n`,
+    accountedBytes: () => memdbMetric(memdb.httpPorts[0], 'memdb_accounted_bytes'),
+    launch: () => memdb.launch(0),
+  };
+}
+
+/** The time of a restart with an encrypted log, beside that without. */
+async function encryptionRow(context: Context): Promise<void> {
+  const { children, options, rows, notes } = context;
+  const { keys = 1_000_000 } = options;
+  const restartWith = (environment: Record<string, string>): Promise<{ seconds: number; gib: number }> =>
+    withMemdb(children, { durability: 'sync', nodes: 1, profileDirectory: undefined, environment }, async (memdb) => {
+      const side = await pipelinesTo(context, memdb, 0);
+      await fillWith(side, keys, PLAIN_SET, DEPTH);
+      await side.generator.stop();
+      const gib = (await memdbMetric(memdb.httpPorts[0], 'memdb_log_written_bytes_total')) / 2 ** 30;
+      await memdb.stop();
+      const restarts = await inRounds(context, () =>
+        secondsUntilServing(context, serverOf(memdb, 0), keyText(keys - 1)),
+      );
+      return { seconds: spread(restarts).median, gib };
+    });
+  const [without, { seconds, gib }] = [await restartWith({}), await restartWith(encryptingEnvironment(children))];
+  rows.push(rowOfFigures('restart with encryption', 'seconds', 'without', seconds, without.seconds));
+  const more = ((seconds - without.seconds) / gib).toFixed(2);
+  notes.push(`with encryption, a restart takes ${more} s more for each GiB, in a log of ${gib.toFixed(2)} GiB`);
 }
 
 async function footprintOf(context: Context, side: Side, server: Server): Promise<Footprint> {
