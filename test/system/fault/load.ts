@@ -20,6 +20,7 @@ export interface LoadOptions {
  */
 export class Load {
   readonly broken: string[] = [];
+  failedReads = 0;
   readonly #client: Client;
   readonly #ledger: Ledger;
   readonly #valueBytes: number;
@@ -115,6 +116,7 @@ export class Load {
       if (problem !== undefined) this.broken.push(problem);
     } catch (error) {
       if (!(error instanceof MemDbError)) throw error;
+      this.failedReads++;
       await pause(REFUSED_PAUSE_MS);
     }
   }

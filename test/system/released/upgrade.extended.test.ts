@@ -1,11 +1,11 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, MemDbError } from '@memdb/client';
 import { formatOf } from '@memdb/protocol';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { FILLINGS, Filling, usedShare } from '../../harness/support/fill-application.js';
-import { repository, runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
+import { type Program, repository, runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
 import { deadlineMs, within } from '../fault/events.js';
 import { Ledger } from '../fault/ledger.js';
 import { Load } from '../fault/load.js';
@@ -118,4 +118,33 @@ test("the previous release's cluster is upgraded under the load of its client, a
   const fresh = await RealCluster.start(t, { nodes: 1 });
   await memdb(fresh, ['restore', '--from', 'backup']);
   t.deepEqual(await readEveryKind(await fresh.connect({ timeoutMs: 20_000 })), EVERY_KIND);
+
+  await checkEncryptionAndBack(t, checkout);
 });
+
+/** The previous release refuses a directory while it is encrypted, and reads it once it is decrypted. */
+async function checkEncryptionAndBack(t: ExecutionContext, checkout: string): Promise<void> {
+  const environment: Record<string, string> = {};
+  const cluster = await RealCluster.start(t, { nodes: 1, place: () => ({ checkout, environment }) });
+  const [node, db] = [cluster.node(0), await cluster.connect({ timeoutMs: 20_000 })];
+  await writeEveryKind(db);
+  const format = `${formatOf(await db.admin.topology())}`;
+  const keyFile = join(temporaryDirectory(t), 'encryption.key');
+  const launchWith = async (lines: string | undefined): Promise<Program> => {
+    await node.kill();
+    for (const name of Object.keys(environment)) delete environment[name];
+    node.checkout = lines === undefined ? checkout : undefined;
+    if (lines === undefined) return node.launch();
+    writeFileSync(keyFile, lines, { mode: 0o600 });
+    Object.assign(environment, { MEMDB_STORAGE_ENCRYPTION_KEY_FILE: keyFile, MEMDB_CLUSTER_FORMAT: format });
+    return node.launch();
+  };
+  const key = '5a'.repeat(32);
+  await (await launchWith(key)).logged('serving');
+  const { code, stderr } = await (await launchWith(undefined)).ended;
+  t.is(code, 1);
+  t.regex(stderr, /MANIFEST has format 4/);
+  await (await launchWith(`none\n${key}`)).logged('serving');
+  await (await launchWith(undefined)).logged('serving');
+  t.deepEqual(await readEveryKind(await cluster.connect({ timeoutMs: 20_000 })), EVERY_KIND);
+}
