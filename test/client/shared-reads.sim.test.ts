@@ -20,17 +20,25 @@ async function requestsDuring(cluster: SimCluster, operation: string, program: (
   return cluster.names.map((name, at) => count(name) - before[at]).sort((a, b) => b - a);
 }
 
-const inTurns = (call: (key: string) => Promise<unknown>) => async () => {
-  for (let turn = 0; turn < TURNS; turn++) await Promise.all(KEYS.map(call));
+const BURST = Array.from({ length: 3 * 128 }, (_, at) => `burst-${at}`);
+
+const changeReader = (db: Client) => Promise.all(BURST.slice(0, 129).map((key) => db.contains(key)));
+
+/** With `db`, each turn has another reader. */
+const inTurns = (call: (key: string) => Promise<unknown>, db?: Client) => async () => {
+  for (let turn = 0; turn < TURNS; turn++) {
+    if (db !== undefined) await changeReader(db);
+    await Promise.all(KEYS.map(call));
+  }
 };
 
-test('writes go to the first replica, and the quorum reads of each turn to another one', (t) =>
+test('writes go to the first replica, and quorum reads to one replica for a while, unless they come in a burst', (t) =>
   withClient({ hasOneOrder: true }, async (db, cluster) => {
     t.deepEqual(
       await requestsDuring(
         cluster,
         'set',
-        inTurns((key) => db.set(key, 'v')),
+        inTurns((key) => db.set(key, 'v'), db),
       ),
       [120, 0, 0],
     );
@@ -41,7 +49,7 @@ test('writes go to the first replica, and the quorum reads of each turn to anoth
         'get',
         inTurns((key) => db.get(key)),
       ),
-      [40, 40, 40],
+      [120, 0, 0],
     );
     t.deepEqual(
       await requestsDuring(
@@ -49,10 +57,21 @@ test('writes go to the first replica, and the quorum reads of each turn to anoth
         'quorumGet',
         inTurns((key) => db.quorumGet(key)),
       ),
-      [40, 40, 40],
+      [120, 0, 0],
     );
-    const burst = () => Promise.all(Array.from({ length: 3 * 128 }, (_, at) => db.get(`burst-${at}`)));
+    const changing = inTurns((key) => db.get(key), db);
+    t.deepEqual(await requestsDuring(cluster, 'get', changing), [40, 40, 40]);
+    const burst = () => Promise.all(BURST.map((key) => db.get(key)));
     t.true((await requestsDuring(cluster, 'get', burst))[2] > 100);
+  }));
+
+test('a busy client goes round the replicas', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const keys = Array.from({ length: 64 }, (_, at) => `key-${at}`);
+    const reads = async () => {
+      for (let turn = 0; turn < 3 * 64; turn++) await Promise.all(keys.map((key) => db.quorumGet(key)));
+    };
+    t.deepEqual(await requestsDuring(cluster, 'quorumGet', reads), [4096, 4096, 4096]);
   }));
 
 test('a read stays with the first replica if it is at one, if its client writes at one, or if it could take a serial key', (t) =>
@@ -62,7 +81,7 @@ test('a read stays with the first replica if it is at one, if its client writes 
       await requestsDuring(
         cluster,
         'get',
-        inTurns((key) => db.get(key, atOne)),
+        inTurns((key) => db.get(key, atOne), db),
       ),
       [120, 0, 0],
     );
@@ -71,7 +90,7 @@ test('a read stays with the first replica if it is at one, if its client writes 
       await requestsDuring(
         cluster,
         'quorumGet',
-        inTurns((key) => db.quorumGet(key)),
+        inTurns((key) => db.quorumGet(key), db),
       ),
       [120, 0, 0],
     );
@@ -83,7 +102,7 @@ test('a read stays with the first replica if it is at one, if its client writes 
         await requestsDuring(
           cluster,
           'get',
-          inTurns((key) => other.get(`${key}+`)),
+          inTurns((key) => other.get(`${key}+`), other),
         ),
         [120, 0, 0],
       );
@@ -103,6 +122,7 @@ test('a read at a slow replica does not see a later write, and misses no earlier
       for (const turn of [1, 2, 3]) {
         const [key, other] = [`${name}${turn}`, `${name}${turn}+`];
         await Promise.all([db.set(key, 'old'), db.set(other, 'old')]);
+        await changeReader(db);
         for (const slow of others) cluster.world.network.link('client', slow).detour(300);
         const startMs = cluster.world.nowMs;
         const [before, again] = await Promise.all([db.get(key), db.get(key), write(key)]);
@@ -122,7 +142,7 @@ test('a client shares its reads only within its nearest zone', async (t) => {
   const reads = requestsDuring(
     stage.cluster,
     'get',
-    inTurns((key) => db.get(key)),
+    inTurns((key) => db.get(key), db),
   );
   t.deepEqual(await stage.settle(reads), [120, 0, 0]);
 });
@@ -134,8 +154,9 @@ test('a read whose replica dies is repeated at the first one, ahead of a later w
     const reads: Promise<unknown>[] = [];
     for (const key of ['a', 'b', 'c']) {
       reads.push(db.get(key));
-      await pass(cluster, 1);
+      for (const other of BURST.slice(0, 127)) void db.get(key + other);
     }
+    await pass(cluster, 1);
     cluster.crash(third, {});
     while (db.stats.retries === 0) await pass(cluster, 1);
     await Promise.all(['a', 'b', 'c'].map((key) => db.set(key, 'later')));
@@ -146,16 +167,8 @@ test('no read is shared to a connection that is full', (t) =>
   withClient(
     { hasOneOrder: true },
     async (db, cluster) => {
-      const [, ...others] = [...(cluster.topology?.owners ?? [])].slice(0, 3);
-      for (const slow of others) cluster.world.network.link('client', cluster.nameOf(slow) as string).detour(200);
-      const reads: Promise<number>[] = [];
-      for (const key of KEYS) {
-        const startMs = cluster.world.nowMs;
-        reads.push(db.get(key).then(() => cluster.world.nowMs - startMs));
-        await pass(cluster, 5);
-      }
-      const slowReads = (await Promise.all(reads)).filter((ms) => ms > 100);
-      t.is(slowReads.length, others.length);
+      const burst = () => Promise.all(BURST.map((key) => db.get(key)));
+      t.deepEqual(await requestsDuring(cluster, 'get', burst), [BURST.length - 2, 1, 1]);
     },
     { maxInFlight: 1, silentAfterMs: 60_000 },
   ));
@@ -165,6 +178,7 @@ test('a burst of reads of one key that fills its connection is sent once', (t) =
     { hasOneOrder: true },
     async (db, cluster) => {
       for (let turn = 0; turn < 3; turn++) {
+        await changeReader(db);
         const burst = () => Promise.all(KEYS.map(() => db.get('hot')));
         t.deepEqual(await requestsDuring(cluster, 'get', burst), [KEYS.length, 0, 0]);
       }

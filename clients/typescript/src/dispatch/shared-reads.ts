@@ -6,7 +6,12 @@ import { BUCKETS, bucketOf } from './call-order.js';
 import type { Routes } from './routes.js';
 
 /** The reads of one turn go to one replica, and share a message. After so many, the next replica takes over. */
-const RUN_READS_MAX = 128;
+const TURN_READS_MAX = 128;
+/**
+ * The next turns keep to that replica, since answers from several would split the callers into ever smaller batches. After so many
+ * reads a turn begins with the next one, so that a few busy clients do not stay on one node.
+ */
+const RUN_READS_MAX = 4096;
 
 /**
  * Shares a client's quorum reads of keys among the replicas of its nearest zone, so that the first replica does not answer them all
@@ -20,6 +25,7 @@ export class SharedReads {
   #hasWrittenAtOne = false;
   #run: number;
   #runTurn = 0;
+  #turnReads = 0;
   #runReads = 0;
 
   /** `firstRun` is random, so that short-lived clients begin with different replicas. */
@@ -49,11 +55,13 @@ export class SharedReads {
   }
 
   #nextRun(): number {
-    if (this.#runTurn !== this.#turn.number || this.#runReads === RUN_READS_MAX) {
-      this.#runTurn = this.#turn.number;
-      this.#runReads = 0;
+    const isNewTurn = this.#runTurn !== this.#turn.number;
+    if (isNewTurn ? this.#runReads >= RUN_READS_MAX : this.#turnReads === TURN_READS_MAX) {
+      this.#turnReads = this.#runReads = 0;
       this.#run = (this.#run + 1) & 0xffff;
-    }
+    } else if (isNewTurn) this.#turnReads = 0;
+    this.#runTurn = this.#turn.number;
+    this.#turnReads++;
     this.#runReads++;
     return this.#run;
   }
