@@ -1,13 +1,10 @@
 import type { CounterParts, SerialState } from '@memdb/protocol';
 import {
-  COUNTER_PART_BYTES,
   countOperations,
   decodeCounterParts,
-  encodeCounterParts,
   REGISTER_NUMBER_BYTES,
   serialOperations,
   serialValueOffset,
-  viewOf,
 } from '@memdb/protocol';
 import { recordEnd } from './record.js';
 import { recordHasValue, serialStateOffset, valueExpiresAtMs } from './serial-record.js';
@@ -51,22 +48,6 @@ export function partsOfRegisterAt(view: DataView, offset: number): CounterParts 
   );
   parts.delete(DELETED_AT_MS);
   return parts;
-}
-
-export function encodeRegister(parts: CounterParts, results: ArrayLike<bigint>, operations: number): Uint8Array {
-  const numbersBytes = (1 + operations) * REGISTER_NUMBER_BYTES;
-  const bytes = new Uint8Array(numbersBytes + (parts.size - Number(parts.has(0))) * COUNTER_PART_BYTES);
-  const view = viewOf(bytes);
-  view.setBigInt64(0, parts.get(0) ?? 0n, true);
-  for (let index = 0; index < operations; index++)
-    view.setBigInt64((index + 1) * REGISTER_NUMBER_BYTES, results[index], true);
-  if (bytes.length > numbersBytes)
-    bytes.set(encodeCounterParts([...parts].filter(([expiresAtMs]) => expiresAtMs !== 0)), numbersBytes);
-  return bytes;
-}
-
-export function expiryOfRegister(parts: CounterParts): number {
-  return parts.has(0) ? 0 : Math.max(DELETED_AT_MS, ...parts.keys());
 }
 
 /** The value of a register's state without its operations. */

@@ -7,7 +7,7 @@ import type { LamportClock } from '../model/lamport-clock.js';
 import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
-import { partsAfterAdd, partsAfterDeletion, usedOf } from './counter-add.js';
+import { addToRegister, admitsAdd, deleteFromRegister } from './counter-add.js';
 import type { ProposalDraft } from './draft.js';
 import { encodeKeptResult, restoreKeptResult } from './kept-result.js';
 import type { SerialOperation } from './operation.js';
@@ -59,7 +59,8 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
   if (task === 'change') change(draft, operation, stamper);
   else if (task === 'read') draft.copyValueToResult(result);
   else if (task === 'add') applyCounterAdd(draft, operation, stamper);
-  else if (task === 'sum') result.parts = addLiveParts(new Map(operation.parts), draft.parts, stamper.turn.wallMs);
+  else if (task === 'sum')
+    result.parts = addLiveParts(new Map(operation.parts), draft.parts.toMap(), stamper.turn.wallMs);
   else if (operation.asksForVersion) resolveVersion(draft, operation);
   else if (task === 'resolve') resolveOperationOutcome(draft, operation);
   else if (task !== 'settle') return applyCommands(draft, operation, stamper);
@@ -141,7 +142,7 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
   else if (operation.max !== undefined) {
     // It stays refused even if it would fit by now, and its wait is then 0.
     result.set('unmet', head.stampCounter, head.stampNode);
-    if (partsAfterAdd(draft, operation, turn) !== undefined) result.number = usedOf(draft, turn.wallMs);
+    admitsAdd(draft, operation, turn);
   } else setResultForRetryOfFailedWrite(draft, operation);
   return true;
 }
@@ -273,19 +274,13 @@ function keepResult(draft: ProposalDraft, operation: SerialOperation, index: num
 }
 
 function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): void {
-  const isDeletion = operation.opcode === Opcode.counterDelete;
-  const parts = isDeletion
-    ? partsAfterDeletion(stamper.lamport.current)
-    : partsAfterAdd(draft, operation, stamper.turn);
-  if (isDeletion) {
+  if (operation.opcode === Opcode.counterDelete) {
+    deleteFromRegister(draft, stamper.lamport.current);
     operation.result.number = 0n;
-    draft.plainParts.clear();
-  }
-  if (parts === undefined) {
+  } else if (!addToRegister(draft, operation, stamper.turn)) {
     rememberFailedRetry(draft, operation);
     return;
   }
-  draft.parts = parts;
   draft.head.content = SerialContent.value;
   const index = stampAndRememberWrite(draft, operation, stamper);
   if (index !== -1) draft.remembered.numbers[index] = operation.result.number;

@@ -1,7 +1,8 @@
-import { addLiveParts, addToPart, CounterEntryList, type CounterParts, sumOfParts } from '@memdb/protocol';
+import { addLiveParts, CounterEntryList, type CounterParts } from '@memdb/protocol';
 import { expiryOfSerialAdd } from '../counters/lifetime.js';
 import { partsOfEntries } from '../counters/sum.js';
-import { DELETED_AT_MS, isInt64, REGISTER_TIMES_MAX } from '../model/counter-register.js';
+import { DELETED_AT_MS, isInt64 } from '../model/counter-register.js';
+import type { RegisterParts } from '../model/register-parts.js';
 import type { Span } from '../model/span.js';
 import type { Turn } from '../ports/turn.js';
 import type { CounterEntries } from '../storage/index/counter-entries.js';
@@ -14,8 +15,7 @@ const SCRATCH_ENTRIES = new CounterEntryList();
 
 /** A counter as its proposer knows it. */
 export interface CounterSums {
-  /** Those of the register. Some may have expired. */
-  readonly parts: CounterParts;
+  readonly parts: RegisterParts;
   /** See `plainPartsOf`. */
   readonly plainParts: CounterParts;
 }
@@ -27,7 +27,7 @@ export interface CounterSums {
 export function plainPartsOf(
   entries: CounterEntries,
   { hash, key }: { readonly hash: number; readonly key: Span },
-  register: CounterParts,
+  register: RegisterParts,
   wallMs: number,
 ): CounterParts {
   SCRATCH_ENTRIES.clear();
@@ -35,77 +35,77 @@ export function plainPartsOf(
   return partsOfEntries(SCRATCH_ENTRIES, wallMs, Number(register.get(DELETED_AT_MS) ?? 0n));
 }
 
-/**
- * Works out a serial add, and sets its result. Returns the register's next parts, or undefined if the add is refused. A time to live
- * counts from now: an add that has waited for a proposer must not pass a limit as one that has expired.
- */
-export function partsAfterAdd(
-  before: CounterSums,
-  operation: SerialOperation,
-  turn: Pick<Turn, 'wallMs' | 'beginMs'>,
-): CounterParts | undefined {
-  const { amount, max, ttlMs, change, result } = operation;
+type Clocks = Pick<Turn, 'wallMs' | 'beginMs'>;
+
+/** Whether the register takes a serial add. If not, the result says why. Its number is that before the add. Hot path. */
+export function admitsAdd(sums: CounterSums, operation: SerialOperation, turn: Clocks): boolean {
+  const { amount, max, result } = operation;
+  const { parts } = sums;
   const { wallMs } = turn;
-  const parts = addLiveParts(new Map(), before.parts, wallMs);
-  // While the clocks differ, `beginMs` may lag by more than a short window.
-  const expiresAtMs = ttlMs === 0 ? change.expiresAtMs : expiryOfSerialAdd(Math.max(turn.beginMs, wallMs), ttlMs);
+  const expiresAtMs = expiryOf(operation, turn);
   const counts = expiresAtMs === 0 || expiresAtMs > wallMs;
-  const held = sumOfParts(parts);
-  result.number = max === undefined ? held : usedOf(before, wallMs);
+  const held = parts.sumAt(wallMs);
+  result.number = heedsPlainAdds(sums, operation) ? usedOf(sums, wallMs) : held;
   result.waitMs = 0;
   if (max !== undefined && (!counts || result.number + amount > max)) {
     result.kind = !counts && wallMs - expiresAtMs > WINDOW_EDGE_MS ? 'window-passed' : 'unmet';
-    if (counts) result.waitMs = waitMsUntil(before, max - amount, wallMs);
+    if (counts) result.waitMs = waitMsUntil(sums, max - amount, wallMs);
     else {
       result.number = max;
       result.waitMs = amount <= max ? 0 : undefined;
     }
-    return undefined;
-  }
-  if (counts) addToPart(parts, expiresAtMs, amount);
-  const sum = counts ? held + amount : held;
-  if (parts.size - Number(parts.has(0)) > REGISTER_TIMES_MAX) result.kind = 'too-many-times';
-  else if (!isInt64(sum) || !isInt64(parts.get(expiresAtMs) ?? 0n)) result.kind = 'overflow';
-  else {
-    result.number = max === undefined ? sum : usedOf({ parts, plainParts: before.plainParts }, wallMs);
-    if (max !== undefined && ttlMs === 0) keepLastWindow(parts, before.parts, wallMs);
-    return withLastDeletion(parts, before.parts);
-  }
-  return undefined;
+  } else if (!parts.hasRoomFor(expiresAtMs, wallMs)) result.kind = 'too-many-times';
+  else if (!isInt64(counts ? held + amount : held) || (counts && !isInt64((parts.get(expiresAtMs) ?? 0n) + amount)))
+    result.kind = 'overflow';
+  else return true;
+  return false;
 }
 
-/** The parts of a register that is cleared at this Lamport counter. */
-export function partsAfterDeletion(counter: number): CounterParts {
-  return new Map([[DELETED_AT_MS, BigInt(counter)]]);
+/** Makes a serial add, unless it is refused, and sets its result. Hot path. */
+export function addToRegister(sums: CounterSums, operation: SerialOperation, turn: Clocks): boolean {
+  if (!admitsAdd(sums, operation, turn)) return false;
+  const { amount, max, ttlMs, result } = operation;
+  const { parts } = sums;
+  const { wallMs } = turn;
+  const expiresAtMs = expiryOf(operation, turn);
+  // The next proposer's clock may be behind. It must find the fixed window that has just ended as full as it is.
+  const lastWindowMs = max !== undefined && ttlMs === 0 ? parts.lastUpTo(wallMs) : 0;
+  parts.dropExpired(wallMs, wallMs - lastWindowMs <= WINDOW_EDGE_MS ? lastWindowMs : 0);
+  if (expiresAtMs !== 0 && expiresAtMs <= wallMs) return true;
+  parts.set(expiresAtMs, (parts.get(expiresAtMs) ?? 0n) + amount);
+  result.number = heedsPlainAdds(sums, operation) ? usedOf(sums, wallMs) : result.number + amount;
+  return true;
 }
 
-export function withLastDeletion(parts: CounterParts, before: CounterParts): CounterParts {
-  const counter = before.get(DELETED_AT_MS);
-  return counter === undefined ? parts : parts.set(DELETED_AT_MS, counter);
+/** A time to live counts from now: an add that has waited for a proposer must not pass a limit as one that has expired. */
+function expiryOf({ ttlMs, change }: SerialOperation, { wallMs, beginMs }: Clocks): number {
+  // While the clocks differ, `beginMs` may lag by more than a short window.
+  return ttlMs === 0 ? change.expiresAtMs : expiryOfSerialAdd(Math.max(beginMs, wallMs), ttlMs);
 }
 
-/** The next proposer's clock may be behind. It must find the window that has just ended as full as it is. */
-function keepLastWindow(parts: CounterParts, before: CounterParts, wallMs: number): void {
-  let lastMs = wallMs - WINDOW_EDGE_MS;
-  for (const expiresAtMs of before.keys()) if (expiresAtMs > lastMs && expiresAtMs <= wallMs) lastMs = expiresAtMs;
-  const sum = before.get(lastMs);
-  if (sum !== undefined) parts.set(lastMs, sum);
+/** Clears the register at this Lamport counter. */
+export function deleteFromRegister({ parts, plainParts }: CounterSums, counter: number): void {
+  parts.clear();
+  parts.set(DELETED_AT_MS, BigInt(counter));
+  plainParts.clear();
 }
 
-/** What counts against a maximum now. Hot path. */
-export function usedOf(sums: CounterSums, wallMs: number): bigint {
-  if (sums.plainParts.size !== 0) return usesOf(sums, wallMs).at(-1)?.used ?? 0n;
-  let used = 0n;
-  for (const [expiresAtMs, sum] of sums.parts) if (expiresAtMs === 0 || expiresAtMs > wallMs) used += sum;
-  return used;
+function heedsPlainAdds(sums: CounterSums, { max }: SerialOperation): boolean {
+  return max !== undefined && sums.plainParts.size !== 0;
+}
+
+/** What counts against a maximum now. */
+function usedOf(sums: CounterSums, wallMs: number): bigint {
+  return usesOf(sums, wallMs).at(-1)?.used ?? 0n;
 }
 
 /**
  * What counts against a maximum until each expiry, the latest first: the serial adds, or the whole value if that is less. A plain
  * subtraction gives back only what expires no later than it does, so it frees nothing once that has expired by itself.
  */
-function usesOf({ parts, plainParts }: CounterSums, wallMs: number): { untilMs: number; used: bigint }[] {
-  const whole = addLiveParts(addLiveParts(new Map(), parts, wallMs), plainParts, wallMs);
+function usesOf(sums: CounterSums, wallMs: number): { untilMs: number; used: bigint }[] {
+  const parts = sums.parts.toMap();
+  const whole = addLiveParts(addLiveParts(new Map(), parts, wallMs), sums.plainParts, wallMs);
   let [serial, value, most] = [0n, 0n, 0n];
   return [...whole.keys()]
     .sort((one, other) => (other || Number.MAX_VALUE) - (one || Number.MAX_VALUE))

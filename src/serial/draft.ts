@@ -1,9 +1,9 @@
 import type { CounterParts } from '@memdb/protocol';
 import { briefCopy, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
 import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
-import { encodeRegister, expiryOfRegister, readRegister } from '../model/counter-register.js';
 import type { Page } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
+import { RegisterParts } from '../model/register-parts.js';
 import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
@@ -22,7 +22,7 @@ export abstract class ProposalDraft {
   readonly remembered: DeduplicationList = new DeduplicationList();
   readonly failedIds: FailedIds = new FailedIds();
   /** For a counter, the sums of the adds that went through Paxos. */
-  parts: CounterParts = new Map();
+  readonly parts: RegisterParts = new RegisterParts();
   /** In a round with a bounded add: the sums of the plain adds, as far as this node has them. */
   plainParts: CounterParts = new Map();
   /** Whether the Paxos round being built has written a new version of the key. */
@@ -107,7 +107,7 @@ export abstract class ProposalDraft {
     if (!this.#isRegister) return;
     // A register is never replaced by a deletion, which would lose the results of its operations.
     this.endMs = 0;
-    this.parts = readRegister(value.view, value.start, value.start + value.length, head.operations, head.expiresAtMs);
+    this.parts.load(value, head.operations, head.expiresAtMs);
     remembered.loadCounterAddResults(value);
   }
 
@@ -173,8 +173,8 @@ export abstract class ProposalDraft {
     head.dropReplies();
     if (head.hasRoot || remembered.replies !== undefined) this.encode(format);
     if (!this.#isRegister || head.content !== SerialContent.value) return;
-    head.expiresAtMs = expiryOfRegister(this.parts);
-    this.value.pointToWholeArray(encodeRegister(this.parts, remembered.numbers, remembered.count));
+    head.expiresAtMs = this.parts.expiresAtMs;
+    this.parts.encode(this.value, remembered.numbers, remembered.count);
   }
 
   /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */

@@ -1,11 +1,11 @@
 import { MemDbError } from '@memdb/client';
-import type { CounterParts } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { expiryOfSerialAdd, TIMES_PER_LIFETIME_MAX } from '../../src/counters/lifetime.js';
+import { RegisterParts } from '../../src/model/register-parts.js';
 import { Span } from '../../src/model/span.js';
 import { Applications } from '../../src/provisioning/applications.js';
-import { partsAfterAdd, partsAfterDeletion, plainPartsOf } from '../../src/serial/counter-add.js';
+import { addToRegister, deleteFromRegister, plainPartsOf } from '../../src/serial/counter-add.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { CounterEntries } from '../../src/storage/index/counter-entries.js';
 import { BackupStage } from '../backup/backup-stage.js';
@@ -14,7 +14,7 @@ import { applicationClient, operatorOptions } from '../harness/simulator/actors/
 
 const THREE = { nodes: 3 };
 const FIVE = { max: 5n };
-const sums = (parts: CounterParts = new Map()) => ({ parts, plainParts: new Map() });
+const sums = () => ({ parts: new RegisterParts(), plainParts: new Map() });
 
 test('a serial add is rounded up by at most a sixteenth, and one lifetime has few expiries', (t) => {
   const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(30), fc.nat(999), (nowMs, bits, more) => {
@@ -32,19 +32,21 @@ test('a limiter admits no more while the clocks of the nodes differ', (t) => {
   const operation = new SerialOperation();
   operation.setAdd(1n, { ttlMs: 1000, expiresAtMs: 0 }, 1n);
   const turn = { wallMs: 10_000, beginMs: 8000 };
-  t.is(partsAfterAdd(sums(partsAfterAdd(sums(), operation, turn)), operation, turn), undefined);
+  const counter = sums();
+  t.deepEqual([addToRegister(counter, operation, turn), addToRegister(counter, operation, turn)], [true, false]);
 });
 
 test('a proposer whose clock is behind finds the last fixed window as full as it was', (t) => {
-  const tryAdd = (parts: CounterParts | undefined, expiresAtMs: number, wallMs: number, amount: bigint) => {
+  const counter = sums();
+  const tryAdd = (expiresAtMs: number, wallMs: number, amount: bigint) => {
     const operation = new SerialOperation();
     operation.setAdd(amount, { ttlMs: 0, expiresAtMs }, 5n);
-    return partsAfterAdd(sums(parts), operation, { wallMs, beginMs: wallMs });
+    return addToRegister(counter, operation, { wallMs, beginMs: wallMs });
   };
-  const parts = tryAdd(tryAdd(undefined, 100_000, 99_500, 5n), 101_000, 100_010, 1n);
-  t.truthy(parts);
-  t.is(tryAdd(parts, 100_000, 99_990, 1n), undefined);
-  t.deepEqual([...(tryAdd(parts, 102_000, 101_500, 1n)?.keys() ?? [])], [102_000, 101_000]);
+  t.true(tryAdd(100_000, 99_500, 5n) && tryAdd(101_000, 100_010, 1n));
+  t.false(tryAdd(100_000, 99_990, 1n));
+  t.true(tryAdd(102_000, 101_500, 1n));
+  t.deepEqual([...counter.parts.toMap().keys()], [101_000, 102_000]);
 });
 
 staged('a fixed window admits nothing once it has ended, and one of long ago is an error', {}, async (t, stage) => {
@@ -89,12 +91,14 @@ test('a proposer that has missed the removals of a deletion frees nothing for th
     into.push(1, 10, 40, 0, 0, 0, 998);
     into.push(2, 60, 61, 0, 0, 0, 1);
   };
-  const freedOf = (register: CounterParts) =>
+  const freedOf = (register: RegisterParts) =>
     plainPartsOf({ collectEntries } as CounterEntries, { hash: 0, key: new Span() }, register, 1000).get(0);
   const operation = new SerialOperation();
   operation.setAdd(1n, { ttlMs: 0, expiresAtMs: 0 }, 5n);
-  const register = partsAfterAdd(sums(partsAfterDeletion(50)), operation, { wallMs: 1000, beginMs: 1000 });
-  t.deepEqual([freedOf(new Map()), register && freedOf(register)], [-999n, -1n]);
+  const counter = sums();
+  deleteFromRegister(counter, 50);
+  addToRegister(counter, operation, { wallMs: 1000, beginMs: 1000 });
+  t.deepEqual([freedOf(sums().parts), freedOf(counter.parts)], [-999n, -1n]);
 });
 
 test('a cluster of an older format refuses tryAdd, and says why', async (t) => {

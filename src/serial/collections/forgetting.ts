@@ -8,7 +8,6 @@ import type { Segment } from '../../storage/log/segment.js';
 import { verifyRecord } from '../../storage/log/verify-record.js';
 import type { Store } from '../../storage/store.js';
 import type { SerialCoordinator } from '../coordinator.js';
-import { withLastDeletion } from '../counter-add.js';
 import type { ProposalDraft } from '../draft.js';
 import { DEDUPLICATION_ID_RETENTION_MS } from '../id-retention.js';
 import { SerialOperation } from '../operation.js';
@@ -102,6 +101,6 @@ export function forget(draft: ProposalDraft, { change, result }: SerialOperation
   const empties = change.effect === Effect.remove;
   remembered.dropOldestIds(head, empties ? 0 : SERIAL_OPERATIONS_MAX, Number.POSITIVE_INFINITY, remembered.count);
   remembered.replies = undefined;
-  if (empties) draft.parts = withLastDeletion(new Map(), draft.parts);
+  if (empties) draft.parts.clear();
   return 'done';
 }

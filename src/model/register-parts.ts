@@ -1,0 +1,147 @@
+import { strict as assert } from 'node:assert';
+import {
+  COUNTER_PART_BYTES,
+  type CounterParts,
+  copyBytes,
+  decodeCounterParts,
+  REGISTER_NUMBER_BYTES,
+  readCounter,
+  viewOf,
+  writeCounter,
+} from '@memdb/protocol';
+import { DELETED_AT_MS, REGISTER_TIMES_MAX } from './counter-register.js';
+import type { Span } from './span.js';
+
+/** Beside the parts that count, a register may keep its last deletion and its last fixed window. */
+const PARTS_BYTES_MAX: number = (REGISTER_TIMES_MAX + 2) * COUNTER_PART_BYTES;
+const SUM_OFFSET = 8;
+
+/**
+ * The parts of a counter's register, by their expiry, while a round changes them. Some may have expired. They keep their log
+ * encoding: a sliding window has up to 33, and a map of those would cost more than the rest of the round. Hot path.
+ */
+export class RegisterParts {
+  readonly #bytes: Uint8Array = new Uint8Array(PARTS_BYTES_MAX);
+  readonly #view: DataView = viewOf(this.#bytes);
+  #end = 0;
+  /** The part that never expires, whose expiry is 0. */
+  #lasting: bigint | undefined = undefined;
+  #encoded: Uint8Array = new Uint8Array(0);
+  #encodedView: DataView = viewOf(this.#encoded);
+
+  /** Reads the value of a state with so many operations and this expiry. */
+  load({ bytes, view, start, length }: Span, operations: number, expiresAtMs: number): void {
+    const numbersBytes = length === 0 ? 0 : (1 + operations) * REGISTER_NUMBER_BYTES;
+    const end = length - numbersBytes;
+    assert(end >= 0 && end <= PARTS_BYTES_MAX && end % COUNTER_PART_BYTES === 0, 'a register is malformed');
+    this.#end = end;
+    this.#lasting = length !== 0 && expiresAtMs === 0 ? view.getBigInt64(start, true) : undefined;
+    copyBytes(this.#bytes, this.#view, 0, bytes, view, start + numbersBytes, end);
+  }
+
+  /** Points `value` to the register with these results of its operations. The bytes last until the next call. */
+  encode(value: Span, results: BigInt64Array, operations: number): void {
+    const numbersBytes = (1 + operations) * REGISTER_NUMBER_BYTES;
+    const length = numbersBytes + this.#end;
+    if (length > this.#encoded.length) {
+      this.#encoded = new Uint8Array(2 * length);
+      this.#encodedView = viewOf(this.#encoded);
+    }
+    const view = this.#encodedView;
+    view.setBigInt64(0, this.#lasting ?? 0n, true);
+    for (let index = 0; index < operations; index++)
+      view.setBigInt64((index + 1) * REGISTER_NUMBER_BYTES, results[index], true);
+    copyBytes(this.#encoded, view, numbersBytes, this.#bytes, this.#view, 0, this.#end);
+    value.point(this.#encoded, view, 0, length);
+  }
+
+  /** When the register's state expires; 0 for never. */
+  get expiresAtMs(): number {
+    return this.#lasting === undefined ? Math.max(DELETED_AT_MS, this.lastUpTo(Number.POSITIVE_INFINITY)) : 0;
+  }
+
+  /** The latest expiry that is not after `ms`, or 0. */
+  lastUpTo(ms: number): number {
+    let lastMs = 0;
+    for (let at = 0; at < this.#end; at += COUNTER_PART_BYTES) {
+      const expiresAtMs = readCounter(this.#view, at);
+      if (expiresAtMs > lastMs && expiresAtMs <= ms) lastMs = expiresAtMs;
+    }
+    return lastMs;
+  }
+
+  get(expiresAtMs: number): bigint | undefined {
+    if (expiresAtMs === 0) return this.#lasting;
+    const at = this.#find(expiresAtMs);
+    return at === -1 ? undefined : this.#view.getBigInt64(at + SUM_OFFSET, true);
+  }
+
+  /** `sum` must fit into 64 bits. */
+  set(expiresAtMs: number, sum: bigint): void {
+    if (expiresAtMs === 0) {
+      this.#lasting = sum;
+      return;
+    }
+    let at = this.#find(expiresAtMs);
+    if (at === -1) {
+      at = this.#end;
+      writeCounter(this.#view, at, expiresAtMs);
+      this.#end += COUNTER_PART_BYTES;
+    }
+    this.#view.setBigInt64(at + SUM_OFFSET, sum, true);
+  }
+
+  /** The sum of the parts that count at `wallMs`. */
+  sumAt(wallMs: number): bigint {
+    const view = this.#view;
+    // The halves of a thousand parts add up exactly, and need no bigint each.
+    let high = 0;
+    let low = 0;
+    for (let at = 0; at < this.#end; at += COUNTER_PART_BYTES) {
+      if (readCounter(view, at) <= wallMs) continue;
+      low += view.getUint32(at + SUM_OFFSET, true);
+      high += view.getInt32(at + SUM_OFFSET + 4, true);
+    }
+    const lasting = this.#lasting ?? 0n;
+    return (high === 0 ? lasting : lasting + (BigInt(high) << 32n)) + BigInt(low);
+  }
+
+  /** Whether at most `REGISTER_TIMES_MAX` expiries lie after `wallMs`, with this one. */
+  hasRoomFor(expiresAtMs: number, wallMs: number): boolean {
+    if (this.#end < REGISTER_TIMES_MAX * COUNTER_PART_BYTES) return true;
+    let times = Number(expiresAtMs > wallMs && this.#find(expiresAtMs) === -1);
+    for (let at = 0; at < this.#end; at += COUNTER_PART_BYTES) if (readCounter(this.#view, at) > wallMs) times++;
+    return times <= REGISTER_TIMES_MAX;
+  }
+
+  /** Drops the parts that have expired at `wallMs`, except the last deletion and that of `keptMs`. */
+  dropExpired(wallMs: number, keptMs = 0): void {
+    let end = 0;
+    for (let at = 0; at < this.#end; at += COUNTER_PART_BYTES) {
+      const expiresAtMs = readCounter(this.#view, at);
+      if (expiresAtMs <= wallMs && expiresAtMs !== keptMs && expiresAtMs !== DELETED_AT_MS) continue;
+      if (end !== at) copyBytes(this.#bytes, this.#view, end, this.#bytes, this.#view, at, COUNTER_PART_BYTES);
+      end += COUNTER_PART_BYTES;
+    }
+    this.#end = end;
+  }
+
+  /** Drops all parts but the last deletion. */
+  clear(): void {
+    this.#lasting = undefined;
+    this.dropExpired(Number.POSITIVE_INFINITY);
+  }
+
+  /** Allocates, so it is not for the hot path. */
+  toMap(): CounterParts {
+    const parts = decodeCounterParts(this.#view, 0, this.#end);
+    return this.#lasting === undefined ? parts : parts.set(0, this.#lasting);
+  }
+
+  /** The newest part is the last, and most adds go to it. */
+  #find(expiresAtMs: number): number {
+    for (let at = this.#end - COUNTER_PART_BYTES; at >= 0; at -= COUNTER_PART_BYTES)
+      if (readCounter(this.#view, at) === expiresAtMs) return at;
+    return -1;
+  }
+}
