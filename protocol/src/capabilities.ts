@@ -95,6 +95,8 @@ const FIRST_FORMATS = {
   seals: 8,
   /** Nodes tell each other which scopes of atomic databases are in use. */
   standbyOrders: 8,
+  /** A serial add names the answered ids of its sender, as the writes of keys do. */
+  answeredAdds: 8,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -1,6 +1,7 @@
 import { BodyWriter } from './body-writer.js';
 import { ProtocolError } from './errors.js';
-import { readCounter } from './frame.js';
+import { readCounter, writeCounter } from './frame.js';
+import type { OutgoingBuffer } from './outgoing-buffer.js';
 
 /** What the adds of a counter sum to, by their expiry in Unix milliseconds, which is 0 for never. A counter without parts does not exist. */
 export type CounterParts = Map<number, bigint>;
@@ -12,6 +13,14 @@ export const COUNTER_LIFETIME_BYTES = 16;
 
 export function withLifetime(add: Uint8Array, ttlMs: number, expiresAtMs: number): Uint8Array {
   return ttlMs === 0 && expiresAtMs === 0 ? add : new BodyWriter().bytes(add).u64(ttlMs).u64(expiresAtMs).finish();
+}
+
+/** Does for the add at the end of `out` what `withLifetime` does. Hot path. */
+export function appendLifetime(out: OutgoingBuffer, ttlMs: number, expiresAtMs: number): void {
+  if (ttlMs === 0 && expiresAtMs === 0) return;
+  const at = out.reserve(COUNTER_LIFETIME_BYTES);
+  writeCounter(out.view, at, ttlMs);
+  writeCounter(out.view, at + 8, expiresAtMs);
 }
 
 export function addToPart(parts: CounterParts, expiresAtMs: number, amount: bigint): void {

@@ -49,12 +49,15 @@ export * from './batch-request.js';
 export { BodyReader } from './body-reader.js';
 export { BodyWriter } from './body-writer.js';
 export {
+  appendBoundedAdd,
+  BOUNDED_ADD_REPLY_BYTES,
   BOUNDED_AMOUNT_MAX,
   type BoundedAdd,
   decodeBoundedAdd,
   decodeBoundedAddReply,
   encodeBoundedAdd,
   encodeBoundedAddReply,
+  writeBoundedAddReply,
 } from './bounded-add.js';
 export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf } from './bytes.js';
 export * from './capabilities.js';

@@ -189,3 +189,13 @@ export function finishFrame(out: OutgoingBuffer, at: number, header: FrameHeader
   const bodyBytes = out.end - at - FRAME_HEADER_BYTES;
   writeFrameHeader(out.view, at, bodyBytes, opcode, flags, correlation, deadlineMs, counter, epoch);
 }
+
+/** Returns what `append` writes, in an array of its own. */
+export function encodeWith<Message>(
+  append: (out: OutgoingBuffer, message: Message) => void,
+  message: Message,
+): Uint8Array {
+  const out = new OutgoingBuffer();
+  append(out, message);
+  return out.bytes.slice(0, out.end);
+}

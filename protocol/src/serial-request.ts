@@ -47,6 +47,15 @@ export interface AnsweredRange {
 /** Encoded size of an `AnsweredRange`: two u64 sequence numbers. */
 export const ANSWERED_BYTES = 16;
 
+export function writeAnsweredRange(view: DataView, at: number, { above, upTo }: AnsweredRange): void {
+  writeCounter(view, at, above);
+  writeCounter(view, at + 8, upTo);
+}
+
+export function readAnsweredRange(body: BodyReader): AnsweredRange {
+  return { above: body.u64('answered'), upTo: body.u64('answered') };
+}
+
 const KNOWN_OPTION_BITS: number =
   RequestOption.ttl |
   RequestOption.operation |
@@ -116,8 +125,7 @@ function appendAllButValue(out: OutgoingBuffer, request: OutgoingSerialRequest, 
     at += OPERATION_ID_BYTES;
   }
   if (answered !== undefined) {
-    writeCounter(view, at, answered.above);
-    writeCounter(view, at + 8, answered.upTo);
+    writeAnsweredRange(view, at, answered);
     at += ANSWERED_BYTES;
   }
   if (!isCas) return;
@@ -147,7 +155,7 @@ export function decodeSerialRequest(
   const hasId = (options & RequestOption.operation) !== 0;
   const id = hasId ? readSoundOperationId(body, view) : undefined;
   const hasRange = hasId && (options & RequestOption.answered) !== 0;
-  const range = hasRange ? { answered: { above: body.u64('answered'), upTo: body.u64('answered') } } : {};
+  const range = hasRange ? { answered: readAnsweredRange(body) } : {};
   const expectedBytes = isCas ? body.u32('expected bytes') : 0;
   const mustExist = (options & RequestOption.expected) !== 0;
   if (!mustExist && expectedBytes !== 0) body.fail('an expected value of a key that must not exist');

@@ -1,13 +1,15 @@
 import {
+  BOUNDED_ADD_REPLY_BYTES,
   COMMANDS_REPLY_FIXED_BYTES,
-  encodeBoundedAddReply,
   encodeResolveReply,
-  encodeSerialAddReply,
   Flag,
   Opcode,
+  SERIAL_ADD_REPLY_BYTES,
   STAMP_BYTES,
   viewOf,
+  writeBoundedAddReply,
   writeCounter,
+  writeSerialAddReply,
   writeStamp,
 } from '@memdb/protocol';
 import { COUNTER_OVERFLOW_ERROR, tooManyTimesError, windowPassedError } from '../counters/errors.js';
@@ -155,13 +157,15 @@ function writeNumberReply(
 ): void {
   const { counter, node, number } = result;
   const stamp = { counter, node };
-  if (opcode === Opcode.counterTryAdd) {
+  if (task === 'add' && target.closed) target.inflight--;
+  else if (opcode === Opcode.counterTryAdd) {
     const applied = result.kind === 'applied';
-    const reply = { stamp, applied, value: number, waitMs: applied ? 0 : result.waitMs };
-    replies.body(target, opcode, 0, correlation, encodeBoundedAddReply(reply));
-  } else if (task === 'add')
-    replies.body(target, opcode, 0, correlation, encodeSerialAddReply({ stamp, value: number }));
-  else if (task === 'resolve') {
+    const at = replies.begin(target, opcode, 0, correlation, BOUNDED_ADD_REPLY_BYTES);
+    writeBoundedAddReply(target.out.view, at, { stamp, applied, value: number, waitMs: applied ? 0 : result.waitMs });
+  } else if (task === 'add') {
+    const at = replies.begin(target, opcode, 0, correlation, SERIAL_ADD_REPLY_BYTES);
+    writeSerialAddReply(target.out.view, at, { stamp, value: number });
+  } else if (task === 'resolve') {
     replies.body(target, opcode, 0, correlation, encodeResolveReply({ resolution: Number(number), stamp }));
   } else answerCounterRead(replies, target, opcode, correlation, result.parts ?? new Map());
 }

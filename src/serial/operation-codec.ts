@@ -1,11 +1,12 @@
 import {
+  appendBoundedAdd,
+  appendLifetime,
+  appendSerialAdd,
   BALLOT_BYTES,
   type Ballot,
   Consistency,
   decodeSerialRequest,
-  encodeBoundedAdd,
   encodeCounterGet,
-  encodeSerialAdd,
   KEY_REQUEST_FIXED_BYTES,
   Namespace,
   OPERATION_ID_BYTES,
@@ -17,7 +18,6 @@ import {
   readBallot,
   readCounter,
   TTL_BYTES,
-  withLifetime,
   writeBallot,
   writeCounter,
 } from '@memdb/protocol';
@@ -156,7 +156,8 @@ function readExpectedAndNewValue(
 export function writeOperation(operation: SerialOperation, out: OutgoingBuffer, promise?: Ballot): Span {
   const { task, opcode, key, change, sequence } = operation;
   if (task === 'add' || task === 'sum') {
-    out.append(encodeCounterRequestBody(operation));
+    if (task === 'sum') out.append(encodeCounterGet(Consistency.quorum, key.subarray()));
+    else appendAdd(operation, out);
     return NO_REST;
   }
   const { isWrite } = operation;
@@ -212,25 +213,16 @@ function writeOperationIdAndAnsweredRange(
   writeCounter(view, at + OPERATION_ID_BYTES + 8, operation.answeredUpTo);
 }
 
-/** Encodes the request body for forwarding a counter's add or read. Allocates, so it is not for the hot path. */
-function encodeCounterRequestBody({
-  task,
-  key,
-  amount,
-  max,
-  ttlMs,
-  change: { expiresAtMs },
-  sequence,
-  sessionLow,
-  sessionHigh,
-  isRepeated,
-}: SerialOperation): Uint8Array {
-  if (task === 'sum') return encodeCounterGet(Consistency.quorum, key.subarray());
+function appendAdd(operation: SerialOperation, out: OutgoingBuffer): void {
+  const { amount, max, ttlMs, sequence, sessionLow, sessionHigh, answeredAbove, answeredUpTo, isRepeated } = operation;
+  const { expiresAtMs } = operation.change;
+  const name = operation.key.subarray();
   const id = { sequence, sessionLow: sessionLow >>> 0, sessionHigh: sessionHigh >>> 0 };
-  const add = { name: key.subarray(), amount, id, isRepeated };
-  return max === undefined
-    ? withLifetime(encodeSerialAdd(add), ttlMs, expiresAtMs)
-    : encodeBoundedAdd({ ...add, max, ttlMs, expiresAtMs });
+  const answered = answeredUpTo > answeredAbove ? { above: answeredAbove, upTo: answeredUpTo } : undefined;
+  if (max === undefined) {
+    appendSerialAdd(out, { name, amount, id, answered, isRepeated });
+    appendLifetime(out, ttlMs, expiresAtMs);
+  } else appendBoundedAdd(out, { name, amount, id, answered, isRepeated, max, ttlMs, expiresAtMs });
 }
 
 export function setOperationId(operation: SerialOperation, { sequence, sessionLow, sessionHigh }: OperationId): void {

@@ -91,7 +91,8 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
       operation.hasIdFromHere = true;
       this.#answered.trackOperation(operation);
     }
-    if (!capabilitiesOf(sets.format).streamedProposals) operation.answeredUpTo = 0;
+    const { answeredAdds, streamedProposals } = capabilitiesOf(sets.format);
+    if (!(operation.task === 'add' ? answeredAdds : streamedProposals)) operation.answeredUpTo = 0;
     return true;
   }
 

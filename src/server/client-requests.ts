@@ -381,9 +381,10 @@ export class ClientRequests {
     const isAdd = !isRead(opcode);
     const end = opcode === Opcode.counterAddExpiring ? readLifetime(request, view, body, frameEnd) : frameEnd;
     if (opcode === Opcode.counterTryAdd) {
-      const { max, ttlMs, expiresAtMs, ...add } = decodeBoundedAdd(bytes, view, body, end);
-      Object.assign(request, { ttlMs, expiresAtMs });
-      return this.#onSerialAdd(request, add, max);
+      const add = decodeBoundedAdd(bytes, view, body, end);
+      request.ttlMs = add.ttlMs;
+      request.expiresAtMs = add.expiresAtMs;
+      return this.#onSerialAdd(request, add, add.max);
     }
     if (isAdd && end > body && view.getUint8(body) === Consistency.serial) {
       if (opcode === Opcode.counterDelete && request.target.identity === undefined) return BAD_CONSISTENCY;
@@ -408,6 +409,8 @@ export class ClientRequests {
     operation.setAdd(add.amount, request, max);
     if (add.isRepeated) operation.onTriedElsewhere();
     if (add.id !== undefined) setOperationId(operation, add.id);
+    operation.answeredAbove = add.answered?.above ?? 0;
+    operation.answeredUpTo = add.answered?.upTo ?? 0;
     return this.#validateAndRunPaxosOperation(request, operation);
   }
 

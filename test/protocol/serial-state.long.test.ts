@@ -240,6 +240,19 @@ roundTrips(
   () => 0,
 );
 roundTrips(
+  'a serial add with answered ids',
+  fc.record({
+    name: key,
+    amount: fc.constant(1n),
+    id,
+    answered: fc.record({ above: fc.maxSafeNat(), upTo: fc.maxSafeNat() }),
+    isRepeated: fc.boolean(),
+  }),
+  encodeSerialAdd,
+  decodeSerialAdd,
+  () => 0,
+);
+roundTrips(
   'the reply to a serial add',
   fc.record({ stamp, value: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }) }),
   encodeSerialAddReply,

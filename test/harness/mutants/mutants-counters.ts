@@ -15,6 +15,14 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     replace: 'result.number >= max)',
   },
   {
+    name: 'add-drops-open-ids',
+    why: 'A counter forgets the ids of adds that their client still has in flight.',
+    workload: 'limiters',
+    file: 'dist/src/server/client-requests.js',
+    find: 'add.answered?.upTo ?? 0',
+    replace: 'add.answered === undefined ? 0 : operation.sequence - 1',
+  },
+  {
     name: 'passed-window-admits',
     why: 'A bounded add whose window has just ended is reported as added.',
     workload: 'limiters',

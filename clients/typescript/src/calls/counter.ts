@@ -101,11 +101,8 @@ export class Counter<Sum extends bigint | undefined = bigint | undefined> {
     const { ttlMs, expiresAtMs } = this.#lifetime;
     const consistency = options?.consistency ?? this.#consistency ?? 'one';
     if (consistency === 'serial') {
-      return this.#calls.serial(
-        serialAddOperation(this.#checkedName(), amount, ttlMs, expiresAtMs),
-        { ...checkedOptions(options ?? {}), consistency },
-        readSerialAddSum,
-      );
+      const operation = serialAddOperation(this.#checkedName(), amount, this.#lifetime);
+      return await this.#calls.serial(operation, withConsistency(options, consistency), readSerialAddSum);
     }
     const level = encodeConsistency(consistency);
     const body = withLifetime(encodeCounterAdd(level, this.#checkedName(), amount), ttlMs, expiresAtMs);
@@ -133,11 +130,11 @@ export class Counter<Sum extends bigint | undefined = bigint | undefined> {
         'the handle has the window of tryAdd: db.counter(name, { ttlMs: 1000 }).tryAdd(1n, { max: 5n }).',
       );
     this.#calls.ignored.warnOf('an add to a counter', limits);
-    const operation = boundedAddOperation({ name: this.#checkedName(), amount, max, ...this.#lifetime });
-    const terms = { consistency: this.#consistency ?? 'serial', ...limits };
+    const operation = boundedAddOperation(this.#checkedName(), amount, max, this.#lifetime);
+    const terms = withConsistency(limits, this.#consistency ?? 'serial');
     const { applied, value, waitMs } = await this.#calls.serial(operation, terms, decodeBoundedAddReply);
-    const result = { added: applied, remaining: value < max ? max - value : 0n };
-    return waitMs === undefined ? result : { ...result, retryAfterMs: waitMs };
+    const remaining = value < max ? max - value : 0n;
+    return waitMs === undefined ? { added: applied, remaining } : { added: applied, remaining, retryAfterMs: waitMs };
   }
 
   /** Subtracts `amount`. Options and result are the same as for `add`. */
@@ -227,6 +224,11 @@ export class Counter<Sum extends bigint | undefined = bigint | undefined> {
       read,
     };
   }
+}
+
+/** The options with this consistency, unless they have one. Hot path. */
+function withConsistency(options: ReadOptions | undefined, consistency: ConsistencyLevel): ReadOptions {
+  return options?.consistency === undefined ? { ...checkedOptions(options ?? {}), consistency } : options;
 }
 
 function readParts(_bytes: Uint8Array, view: DataView, start: number, end: number): CounterPart[] {

@@ -137,7 +137,7 @@ export class SerialCall<Result> implements SerialCaller {
     }
     let body: RequestBody;
     try {
-      const answered = dispatcher.routes?.takesAnsweredIds === true ? this.#answered.range : undefined;
+      const answered = dispatcher.routes?.takesAnsweredIds(ask.namespace) === true ? this.#answered.range : undefined;
       body = ask.encode(this.#id, this.#isRepeated, answered);
     } catch (error) {
       this.#finishAndAbortAttempts();

@@ -1,15 +1,16 @@
 import {
   type AnsweredRange,
+  appendBoundedAdd,
+  appendLifetime,
+  appendSerialAdd,
   appendSerialRequest,
-  type BoundedAdd,
+  checkSerialAmount,
   clientOperationId,
   decodeCommandsReply,
   decodeResolveReply,
   decodeResp,
   decodeSerialAddReply,
-  encodeBoundedAdd,
   encodeCommands,
-  encodeSerialAdd,
   encodeSerialRequest,
   FRAME_BYTES_FLOOR,
   MemDbError,
@@ -23,7 +24,6 @@ import {
   readOperationId,
   type SerialName,
   type SerialRequest,
-  withLifetime,
   withoutOutcome,
   writeOperationId,
 } from '@memdb/protocol';
@@ -84,30 +84,36 @@ function fitsInto(bytes: number, one: Value = '', other: Value = ''): boolean {
   return 3 * (one.length + other.length) <= bytes || byteLength(one) + byteLength(other) <= bytes;
 }
 
-/** Builds the operation for a serial (Paxos, exactly-once) add to a counter. */
+/** When the adds of a counter's handle expire. At least one of the two is 0. */
+interface Lifetime {
+  readonly ttlMs: number;
+  readonly expiresAtMs: number;
+}
+
+/** Builds the operation for a serial (Paxos, exactly-once) add to a counter. `name` must not change. Throws MemDbError. */
 export function serialAddOperation(
   name: Uint8Array,
   amount: bigint,
-  ttlMs: number,
-  expiresAtMs: number,
+  { ttlMs, expiresAtMs }: Lifetime,
 ): SerialOperation {
-  const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
-    withLifetime(encodeSerialAdd({ name, amount, id, isRepeated }), ttlMs, expiresAtMs);
-  return {
-    opcode: ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring,
-    namespace: Namespace.counter,
-    key: name,
-    encode,
+  checkSerialAmount(amount);
+  const encode: SerialOperation['encode'] = (id, isRepeated, answered) => (out) => {
+    appendSerialAdd(out, { name, amount, id, answered, isRepeated });
+    appendLifetime(out, ttlMs, expiresAtMs);
   };
+  const opcode = ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring;
+  return { opcode, namespace: Namespace.counter, key: name, encode };
 }
 
-export function boundedAddOperation(terms: Omit<BoundedAdd, 'id' | 'isRepeated'>): SerialOperation {
-  return {
-    opcode: Opcode.counterTryAdd,
-    namespace: Namespace.counter,
-    key: terms.name,
-    encode: (id, isRepeated) => encodeBoundedAdd({ ...terms, id, isRepeated }),
-  };
+export function boundedAddOperation(
+  name: Uint8Array,
+  amount: bigint,
+  max: bigint,
+  { ttlMs, expiresAtMs }: Lifetime,
+): SerialOperation {
+  const encode: SerialOperation['encode'] = (id, isRepeated, answered) => (out) =>
+    appendBoundedAdd(out, { name, amount, id, answered, isRepeated, max, ttlMs, expiresAtMs });
+  return { opcode: Opcode.counterTryAdd, namespace: Namespace.counter, key: name, encode };
 }
 
 /** Length of the header (id and namespace) that precedes the key in a base64url-decoded `operationId`. */

@@ -4,6 +4,7 @@ import {
   formatOf,
   keepsOneOrder,
   keyHash,
+  Namespace,
   partitionOfHash,
   sortPreferenceLists,
   viewOf,
@@ -66,12 +67,11 @@ export class Routes {
   readonly nodes: readonly NodeEntry[];
   /** The number of replicas of each partition. */
   readonly replicas: number;
-  /** Whether serial writes may carry a range of answered ids. Every node of a cluster of format 3 reads it. */
-  readonly takesAnsweredIds: boolean;
   /** Whether the nodes time the tickets of locks, and so want to hear of waiters. */
   readonly timesLocks: boolean;
   /** Whether writes may have terms. The nodes of such a cluster also answer probes. */
   readonly takesTerms: boolean;
+  readonly #format: number;
   readonly #partitions: number;
   readonly #preferenceLists: Uint16Array;
   /** The preference lists with the replicas of nearer zones first. */
@@ -88,7 +88,7 @@ export class Routes {
     this.nodes = nodes;
     this.#nearestNodes = nodes;
     this.replicas = topology.replicas;
-    this.takesAnsweredIds = formatOf(topology) >= 3;
+    this.#format = formatOf(topology);
     this.timesLocks = capabilitiesOf(formatOf(topology)).timedLocks;
     this.takesTerms = capabilitiesOf(formatOf(topology)).repeats;
     this.#partitions = topology.partitions;
@@ -102,6 +102,11 @@ export class Routes {
       if (position === undefined) throw new Error('invariant: the topology names a replica that it does not list');
       this.#preferenceLists[at] = position;
     }
+  }
+
+  /** Whether a serial write may carry a range of answered ids. Every node of a cluster of format 3 reads that of a key. */
+  takesAnsweredIds(namespace: number): boolean {
+    return namespace === Namespace.key ? this.#format >= 3 : capabilitiesOf(this.#format).answeredAdds;
   }
 
   /** From now on, tries the replicas of a key in the order of their zones' ranks, the lowest first. */

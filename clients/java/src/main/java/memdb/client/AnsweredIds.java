@@ -13,9 +13,13 @@ final class AnsweredIds {
   /** The range begins above this sequence. */
   private long above;
 
-  /** Starts to track an id, whose sequence is above all earlier ones. Returns the request with the present range. */
-  <T> SerialRequest<T> track(long sequence, SerialRequest<T> request) {
+  /** Starts to track an id, whose sequence is above all earlier ones. */
+  void track(long sequence) {
     inUse.add(sequence);
+  }
+
+  /** The request of an id that is tracked, with the present range. */
+  <T> SerialRequest<T> addRangeTo(SerialRequest<T> request) {
     long upTo = inUse.first() - 1;
     return upTo > above ? request.withAnswered(above, upTo) : request;
   }

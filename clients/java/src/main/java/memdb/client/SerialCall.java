@@ -140,7 +140,11 @@ final class SerialCall<T> extends Call<T> {
     id = engine.session.nextOperationId();
     sequence = engine.session.counter;
     answered = engine.session.answered;
-    sent = answered.track(sequence, request);
+    answered.track(sequence);
+    Routes routes = engine.dispatcher.routes;
+    // The format that has terms is also the first in which an add has a place for the range.
+    boolean takesRange = !request.target().isCounter() || (routes != null && routes.takesTerms);
+    sent = takesRange ? answered.addRangeTo(request) : request;
     sendCopy();
   }
 

@@ -75,12 +75,12 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   }
 
   /**
-   * The same request with a range of answered ids. An add has no place for one, and a long write goes without, since
-   * the range could make it exceed a node's limit on frames.
+   * The same request with a range of answered ids. A long write goes without, since the range could make it exceed a
+   * node's limit on frames.
    */
   SerialRequest<T> withAnswered(long above, long upTo) {
     int length = body.length + Wire.ANSWERED_BYTES;
-    if (target.isCounter() || Wire.HEADER_BYTES + length > Wire.FRAME_BYTES_FLOOR) return this;
+    if (Wire.HEADER_BYTES + length > Wire.FRAME_BYTES_FLOOR) return this;
     int at = idAt + ID_BYTES;
     byte[] longer = new BodyWriter(length)
         .bytes(Arrays.copyOf(body, at)).u64(above).u64(upTo).bytes(Arrays.copyOfRange(body, at, body.length)).finish();
