@@ -19,8 +19,6 @@ export interface Options {
   readonly keys: number | undefined;
   /** The memory of a machine in `sizing` and `machines`. */
   readonly memoryBytes: number;
-  /** Whether all connections of `workloads` go to one node. */
-  readonly hasOneEntry: boolean;
   /** Another MemDB to compare this one with: a built checkout or an installed package. */
   readonly otherCheckout: string | undefined;
   /** Where the results go as JSON. */

@@ -18,7 +18,8 @@ class ControlGroups {
     process.once('exit', this.lift);
   }
 
-  add(pid: number): void {
+  /** The `others` share the group of `pid`. */
+  add(pid: number, ...others: number[]): void {
     if (this.#limit === undefined) return;
     const root = IS_VERSION_2 ? '/sys/fs/cgroup' : `/sys/fs/cgroup/${this.#controller}`;
     const line = IS_VERSION_2 ? /^0::(.*)$/m : new RegExp(`^\\d+:(?:.*,)?${this.#controller}(?:,.*)?:(.*)$`, 'm');
@@ -28,7 +29,7 @@ class ControlGroups {
     mkdirSync(group);
     this.#groups.set(group, origin);
     writeFileSync(join(group, this.#limit[0]), `${this.#limit[1]}`);
-    writeFileSync(join(group, 'cgroup.procs'), `${pid}`);
+    for (const member of [pid, ...others]) writeFileSync(join(group, 'cgroup.procs'), `${member}`);
   }
 
   readonly lift = (): void => {

@@ -64,11 +64,10 @@ ${NAMES.map(usageOf).join('\n')}
 
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
-  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale 2 for each process), and the outage of machines (30)
+  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale until each process has had its calls), and the outage of machines (30)
   --minutes N      length of the steady load of queues, and of each load of alarms (10)
   --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing and scale at rest (1000000)
   --memory MIB     memory of a machine in sizing and machines (4096)
-  --one-entry      the connections of workloads all go to one node, as they go to Valkey's primary
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs
   --chart FILE     the rates beside those of the peers, as an SVG image
@@ -94,7 +93,6 @@ export function parseOptions(args: readonly string[]): Options {
       minutes: { type: 'string', default: '10' },
       memory: { type: 'string', default: '4096' },
       warm: { type: 'string' },
-      'one-entry': { type: 'boolean', default: false },
       other: { type: 'string' },
       json: { type: 'string' },
       chart: { type: 'string' },
@@ -103,7 +101,6 @@ export function parseOptions(args: readonly string[]): Options {
     },
   });
   const parts = partsNamed(positionals);
-  if (values['one-entry'] && !parts.includes('workloads')) throw new Error('only workloads takes --one-entry');
   return {
     parts,
     rounds: positive('--rounds', values.rounds, Number.isInteger),
@@ -116,7 +113,6 @@ export function parseOptions(args: readonly string[]): Options {
     minutes: positive('--minutes', values.minutes, Number.isFinite),
     keys: values.keys === undefined ? undefined : positive('--keys', values.keys, Number.isInteger),
     memoryBytes: positive('--memory', values.memory, Number.isInteger) * 2 ** 20,
-    hasOneEntry: values['one-entry'],
     otherCheckout: otherCheckout(values.other, parts),
     jsonFile: values.json,
     chartFile: values.chart,

@@ -27,7 +27,7 @@ export function startCpuMeter(serverPids: readonly number[]): () => CpuTimes {
  * time on a CPU). Clock ticks of `stat` are 10 ms, too coarse for rounds of a second. Threads that have ended are not
  * counted, and a system without `/proc` answers not-a-number.
  */
-function cpuNanoseconds(pids: readonly number[]): number {
+export function cpuNanoseconds(pids: readonly number[]): number {
   let sum = 0;
   for (const pid of pids) {
     try {

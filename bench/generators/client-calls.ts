@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { ClientLibrary } from './client-libraries.js';
+import type { ClientLibrary, Structures } from './client-libraries.js';
 import { valueText } from './key-space.js';
 
 /** A load of a client library. Both functions take the index of a key, and reject after a wrong answer. */
@@ -11,12 +11,33 @@ interface Calls {
 
 const VALUES = [valueText(0), valueText(1)];
 const [VALUE] = VALUES;
+const FIELDS = ['a', 'b', 'c', 'd'];
 
 function repeated(call: Calls['call']): Calls {
   return { store: call, call };
 }
 
-export const CLIENT_CALLS: Readonly<Record<string, (db: ClientLibrary, keys: readonly string[]) => Calls>> = {
+type CallsOf = (db: ClientLibrary, keys: readonly string[]) => Calls;
+
+function ofStructures(call: (structures: Structures, key: string) => Promise<unknown>): CallsOf {
+  return ({ structures }, keys) => {
+    assert.ok(structures, 'this library has only values');
+    return repeated((key) => call(structures, keys[key]));
+  };
+}
+
+/** The loads that etcd does not run. */
+export const STRUCTURE_CALLS: Readonly<Record<string, CallsOf>> = {
+  add: ofStructures((db, key) => db.add(key, 'quorum')),
+  'serial-add': ofStructures((db, key) => db.add(key, 'serial')),
+  'try-add': ofStructures((db, key) => db.tryAdd(key)),
+  change: ofStructures((db, key) => db.increment(key)),
+  hash: ofStructures((db, key) => db.setField(key, FIELDS[Math.floor(Math.random() * FIELDS.length)], VALUE)),
+  lock: ofStructures((db, key) => db.lock(key)),
+  transaction: ofStructures((db, key) => db.transfer(key, `${key}+`)),
+};
+
+export const CLIENT_CALLS: Readonly<Record<string, CallsOf>> = {
   set: (db, keys) => repeated((key) => db.set(keys[key], VALUE)),
   get: (db, keys) => ({
     store: (key) => db.set(keys[key], VALUE),
@@ -39,7 +60,7 @@ export const CLIENT_CALLS: Readonly<Record<string, (db: ClientLibrary, keys: rea
       assert.ok(await db.cas(keys[key], expected, held[key]), 'a cas was not applied');
     });
   },
-  add: (db, keys) => repeated((key) => db.counter(keys[key]).add(1n, { consistency: 'quorum' })),
+  ...STRUCTURE_CALLS,
   'hot-update': (db, [key]) => {
     const stock = db.json?.<{ sold: number }>();
     assert.ok(stock, 'this library has no update');

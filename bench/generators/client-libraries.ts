@@ -1,5 +1,8 @@
+import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import type { ChainableCommander } from 'ioredis';
+import type { ChainableCommander, Redis } from 'ioredis';
+import { transferOf } from './coordination-libraries.js';
+import { RELEASE_SCRIPT } from './load.js';
 
 /** The calls of MemDB's client that are measured. The usual clients of its peers take the same shape. */
 export interface ClientLibrary {
@@ -7,23 +10,54 @@ export interface ClientLibrary {
   get(key: string): Promise<unknown>;
   quorumGet(key: string): Promise<{ readonly value: ArrayLike<unknown> | null | undefined }>;
   cas(key: string, expected: string | undefined, value: string): Promise<boolean>;
-  counter(key: string): { add(amount: bigint, options: { consistency: 'quorum' }): Promise<unknown> };
+  /** etcd's client is not measured with these. */
+  readonly structures?: Structures;
   /** Only MemDB's client has typed values. */
   json?<Value>(): { update(key: string, change: (value?: Value) => Value): Promise<Value> };
+}
+
+/** What MemDB's client and Redis offer beyond values. */
+export interface Structures {
+  add(key: string, consistency: 'quorum' | 'serial'): Promise<unknown>;
+  /** Takes a place in a sliding window of a minute. Valkey only counts. */
+  tryAdd(key: string): Promise<unknown>;
+  /** Increments the number in a value. */
+  increment(key: string): Promise<unknown>;
+  setField(key: string, field: string, value: string): Promise<unknown>;
+  /** Takes a lock that is free, and releases it. */
+  lock(key: string): Promise<unknown>;
+  /** Reads two numbers, and moves one unit between them in a serializable transaction. */
+  transfer(from: string, to: string): Promise<unknown>;
 }
 
 export type LibraryName = 'memdb' | 'ioredis' | 'etcd3';
 
 /** With a tenth of a core, a call may take seconds. */
 const TIMEOUT_MS = 30_000;
+const [WINDOW_MS, LEASE_MS] = [60_000, 10_000];
+const TRIES_MAX = 1_000_000n;
 
 /** Loads only the library that is measured. */
 export async function openLibrary(name: LibraryName, url: string, checkout?: string): Promise<ClientLibrary> {
-  if (name !== 'memdb') return await (name === 'ioredis' ? openValkey(url) : openEtcd(url));
+  if (name === 'memdb') return await openMemdb(url, checkout);
+  return await (name === 'ioredis' ? openValkey(url) : openEtcd(url));
+}
+
+async function openMemdb(url: string, checkout: string | undefined): Promise<ClientLibrary> {
   const { connect }: typeof import('@memdb/client') = await import(
     checkout === undefined ? '@memdb/client' : join(checkout, 'clients/typescript/dist/index.js')
   );
-  return await connect(url, { timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS });
+  const db = await connect(url, { timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS });
+  const structures: Structures = {
+    add: (key, consistency) => db.counter(key).add(1n, { consistency }),
+    tryAdd: async (key) =>
+      assert.ok((await db.counter(key, { ttlMs: WINDOW_MS }).tryAdd(1n, { max: TRIES_MAX })).added),
+    increment: (key) => db.change(key, { then: { add: 1n } }),
+    setField: (key, field, value) => db.hash(key).set(field, value),
+    lock: async (key) => (await db.lock(key, { leaseMs: LEASE_MS })).release(),
+    transfer: (from, to) => db.atomic().transaction(transferOf(from, to)),
+  };
+  return Object.assign(db, { structures });
 }
 
 /** `WAITAOF` blocks its connection, so the writes of one turn of the event loop share a pipeline with one at its end. */
@@ -34,12 +68,7 @@ async function openValkey(url: string): Promise<ClientLibrary> {
   const sendLater = async (pipeline: ChainableCommander): Promise<unknown[]> => {
     await new Promise(setImmediate);
     open = undefined;
-    // A replica answers the first question before its sync, and unasked it reports only once a second.
-    pipeline.wait(1, 0).call('WAITAOF', 1, 1, 0);
-    return ((await pipeline.exec()) ?? []).map(([error, reply]) => {
-      if (error !== null) throw error;
-      return reply;
-    });
+    return await runDurably(pipeline);
   };
   const write = async (command: string, ...words: string[]): Promise<unknown> => {
     const pipeline = open?.pipeline ?? redis.pipeline();
@@ -47,14 +76,44 @@ async function openValkey(url: string): Promise<ClientLibrary> {
     const at = pipeline.call(command, ...words).length - 1;
     return (await open.replies)[at];
   };
+  const increment = (key: string): Promise<unknown> => write('incrby', key, '1');
+  const release = String(await redis.script('LOAD', RELEASE_SCRIPT));
+  const idle: Redis[] = [];
   return {
     set: (key, value) => write('set', key, value),
     get: (key) => redis.get(key),
     quorumGet: async (key) => ({ value: await redis.get(key) }),
     cas: async (key, expected, value) =>
       (await write('set', key, value, ...(expected === undefined ? ['NX'] : ['IFEQ', expected]))) === 'OK',
-    counter: (key) => ({ add: (amount) => write('incrby', key, `${amount}`) }),
+    structures: {
+      add: increment,
+      tryAdd: increment,
+      increment,
+      setField: (key, field, value) => write('hset', key, field, value),
+      async lock(key) {
+        const token = `${Math.random()}`;
+        assert.equal(await write('set', key, token, 'NX', 'PX', `${LEASE_MS}`), 'OK');
+        assert.equal(await write('evalsha', release, '1', key, token), 1);
+      },
+      async transfer(from, to) {
+        // `WATCH` belongs to a connection, so each open transaction has its own.
+        const own = idle.pop() ?? new Redis(url);
+        const [, [left, got]] = await Promise.all([own.watch(from, to), own.mget(from, to)]);
+        const commands = [['multi'], ['mset', from, Number(left) - 1, to, Number(got) + 1], ['exec']];
+        assert.ok((await runDurably(own.pipeline(commands)))[2], 'a transaction has met a conflict');
+        idle.push(own);
+      },
+    },
   };
+}
+
+async function runDurably(pipeline: ChainableCommander): Promise<unknown[]> {
+  // A replica answers the first question before its sync, and unasked it reports only once a second.
+  pipeline.wait(1, 0).call('WAITAOF', 1, 1, 0);
+  return ((await pipeline.exec()) ?? []).map(([error, reply]) => {
+    if (error !== null) throw error;
+    return reply;
+  });
 }
 
 /** Reads are linearizable, which is etcd's default. */
@@ -68,9 +127,6 @@ async function openEtcd(hosts: string): Promise<ClientLibrary> {
     cas: async (key, expected, value) => {
       const compared = expected === undefined ? etcd.if(key, 'Create', '==', 0) : etcd.if(key, 'Value', '==', expected);
       return (await compared.then(etcd.put(key).value(value)).commit()).succeeded;
-    },
-    counter: () => {
-      throw new Error('etcd has no counters');
     },
   };
 }

@@ -1,3 +1,5 @@
+import type { Transaction } from '@memdb/client';
+
 /** Transactions and locks, as each store's usual client for Node.js offers them. */
 export interface Coordinator {
   store(account: string, balance: number): Promise<unknown>;
@@ -24,18 +26,22 @@ export function openCoordinator(library: string | undefined, url: string): Promi
   throw new Error(`no such library: ${library}`);
 }
 
+/** The function of a transaction of MemDB's client. An account that does not exist has nothing. */
+export function transferOf(from: string, to: string): (tx: Transaction) => Promise<void> {
+  return async (tx) => {
+    const [left, got] = await Promise.all([tx.get(from), tx.get(to)]);
+    tx.set(from, `${Number(left ?? 0) - 1}`);
+    tx.set(to, `${Number(got ?? 0) + 1}`);
+  };
+}
+
 async function openMemdb(url: string): Promise<Coordinator> {
   const db = await (await import('@memdb/client')).connect(url);
   const bank = db.database(BANK_DATABASE);
   return {
     store: (account, balance) => bank.set(account, `${balance}`),
     balanceOf: async (account) => Number(await bank.get(account)),
-    transfer: (from, to) =>
-      bank.transaction(async (tx) => {
-        const [left, got] = await Promise.all([tx.get(from), tx.get(to)]);
-        tx.set(from, `${Number(left) - 1}`);
-        tx.set(to, `${Number(got) + 1}`);
-      }),
+    transfer: (from, to) => bank.transaction(transferOf(from, to)),
     lock: async () => {
       const lock = await db.lock(LOCK_NAME, { leaseMs: 1000 * LEASE_SECONDS });
       return () => lock.release();

@@ -75,7 +75,7 @@ export function startCoordination(
   return new GeneratorHandle(children, `${load}-${library}`, [COORDINATION_FILE, library, load], options);
 }
 
-/** A process that spreads a load over several clusters. */
+/** A process with the load for three nodes. */
 export function startScaleLoad(children: Children, setup: ScaleSetup): GeneratorHandle {
   return new GeneratorHandle(children, setup.load, [SCALE_FILE], { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } });
 }

@@ -37,17 +37,19 @@ export interface LoadJob {
   readonly serverPids: readonly number[];
 }
 
-/** A load that is spread over several clusters, each with so many `processes`. */
-export interface ScaleSetup {
+/** Where a generator of `scale` sends its load. Only MemDB has a URL and a password. */
+export interface ScaleTarget {
+  readonly url?: string;
+  readonly password?: string;
+  readonly redisPorts: readonly number[];
+  /** The generator uses only the keys of one among so many copysets, or shards of Valkey Cluster. Redis clients of MemDB cannot tell. */
+  readonly share: { readonly index: number; readonly of: number } | undefined;
+}
+
+/** The load for three processes. */
+export interface ScaleSetup extends ScaleTarget {
   readonly load: string;
   readonly firstKey: number;
-  readonly processes: number;
-  /** Under a load of Redis commands, only MemDB has a URL and a password. */
-  readonly clusters: readonly {
-    readonly url?: string;
-    readonly password?: string;
-    readonly redisPorts: readonly number[];
-  }[];
 }
 
 /** Callers of a client library. */
@@ -69,7 +71,13 @@ export interface CallsSetup {
 /** What the harness asks of a generator process, one at a time. */
 export type Job =
   | LoadJob
-  | { readonly kind: 'connect'; readonly ports: readonly number[]; readonly connections: number }
+  | {
+      readonly kind: 'connect';
+      readonly ports: readonly number[];
+      readonly connections: number;
+      /** Of a generator of pipelines: the arguments of `AUTH`, in the place of its own password. */
+      readonly login?: readonly string[];
+    }
   | { readonly kind: 'select'; readonly database: number }
   /** Stores key numbers `first` to `first + count` once each. */
   | { readonly kind: 'fill'; readonly first: number; readonly count: number; readonly depth: number }

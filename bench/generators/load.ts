@@ -80,3 +80,7 @@ export function repeat(keys: Keys, ...commands: Command[]): Load {
 function sha1(source: string): string {
   return createHash('sha1').update(source).digest('hex');
 }
+
+/** How a client of Redis releases its lock. */
+export const RELEASE_SCRIPT =
+  'if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end';

@@ -58,10 +58,9 @@ export class PipelineGenerator {
     this.connections = Array.from({ length: job.connections }, (_, index) => {
       return new PipelineConnection(job.ports[index % job.ports.length], (error) => this.fail(error));
     });
+    const login = job.login ?? (this.password === undefined ? undefined : [this.password]);
     await this.sendOnAll(
-      this.password === undefined
-        ? read(['PING'], { kind: 'exact', text: '+PONG\r\n' })
-        : read(['AUTH', this.password], OK),
+      login === undefined ? read(['PING'], { kind: 'exact', text: '+PONG\r\n' }) : read(['AUTH', ...login], OK),
     );
     return undefined;
   }

@@ -1,5 +1,7 @@
-/** The process that spreads the callers of one load over one or several clusters. */
+/** The process with the callers of one copyset. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '@memdb/client';
+import { copysetsOf, counterHash, keyHash, partitionOfHash, viewOf } from '@memdb/protocol';
 import slotOfKey from 'cluster-key-slot';
 import { WORKLOADS } from '../rows/workload-loads.js';
 import { startCpuMeter } from '../usage.js';
@@ -11,30 +13,48 @@ import { FRESH, repeat } from './load.js';
 import { PipelineGenerator } from './pipeline-generator.js';
 import { serveJobs } from './serve-jobs.js';
 
-const CONNECTIONS_PER_PROCESS = 16;
+const CONNECTIONS = 48;
 const FILL_DEPTH = 16;
-const CLIENT_KEYS_PER_PROCESS = 5000;
+const CLIENT_KEYS = 15_000;
 
 /** Runs the load, and returns the number of operations. */
 type Run = (depth: number, seconds: number) => Promise<number>;
-type Cluster = ScaleSetup['clusters'][number];
 
-const { load, firstKey, processes, clusters }: ScaleSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
-const connections = CONNECTIONS_PER_PROCESS * processes;
+const { load, firstKey, url, password, redisPorts, share }: ScaleSetup = JSON.parse(
+  process.env.MEMDB_BENCH_SETUP ?? '',
+);
 
-/** Each caller uses keys of all clusters, as it uses keys of all copysets in one cluster. */
-async function openClients(): Promise<Run> {
-  const length = CLIENT_KEYS_PER_PROCESS * processes * clusters.length;
-  const keys = Array.from({ length }, (_, at) => keyText(firstKey + at));
-  const calls = await Promise.all(
-    clusters.map(async ({ url = '' }) => CLIENT_CALLS[load](await openLibrary('memdb', url), keys)),
-  );
-  const callsOfKey = keys.map((key) => calls[slotOfKey(key) % calls.length]);
-  const store = (key: number): Promise<unknown> => callsOfKey[key].store(key);
-  const call = (key: number): Promise<unknown> => callsOfKey[key].call(key);
-  const width = connections * clusters.length;
+/** Gives the number of the first, second, … key that is this generator's. */
+function keysWhere(isOwn: (key: string) => boolean): (index: number) => number {
+  const keys: number[] = [];
+  let next = firstKey;
+  return (index) => {
+    for (; keys.length <= index; next++) if (isOwn(keyText(next))) keys.push(next);
+    return keys[index];
+  };
+}
+
+async function keysOfCopyset(url: string): Promise<(index: number) => number> {
+  if (share === undefined) return (index) => firstKey + index;
+  const db = await connect(url);
+  const topology = await db.admin.topology();
+  await db.close();
+  const { hashSeed, owners, partitions, replicas } = topology;
+  const copysets = copysetsOf(topology);
+  if (copysets.length !== share.of) throw new Error(`the cluster has ${copysets.length} copysets, not ${share.of}`);
+  return keysWhere((key) => {
+    const bytes = Buffer.from(key);
+    const hash = (load === 'add' ? counterHash : keyHash)(bytes, viewOf(bytes), 0, bytes.length, hashSeed);
+    return copysets[share.index].includes(owners[partitionOfHash(hash, partitions) * replicas]);
+  });
+}
+
+async function openClient(url: string): Promise<Run> {
+  const keyAt = await keysOfCopyset(url);
+  const keys = Array.from({ length: CLIENT_KEYS }, (_, at) => keyText(keyAt(at)));
+  const { store, call } = CLIENT_CALLS[load](await openLibrary('memdb', url), keys);
   const atOnce = (depth: number, caller: (first: number, step: number) => Promise<void>): Promise<unknown> =>
-    Promise.all(Array.from({ length: depth * width }, (_, at) => caller(at, depth * width)));
+    Promise.all(Array.from({ length: depth * CONNECTIONS }, (_, at) => caller(at, depth * CONNECTIONS)));
   await atOnce(FILL_DEPTH, async (first, step) => {
     for (let key = first; key < keys.length; key += step) await store(key);
   });
@@ -51,42 +71,29 @@ async function openClients(): Promise<Run> {
   };
 }
 
-/** A primary of Valkey Cluster gets only the keys of its slots. */
-function keysOfShard(shard: number): (index: number) => number {
-  const keys: number[] = [];
-  let next = firstKey;
-  return (index) => {
-    for (; keys.length <= index; next++)
-      if (Math.floor((slotOfKey(keyText(next)) * clusters.length) / SLOTS) === shard) keys.push(next);
-    return keys[index];
-  };
-}
-
-async function openRedis({ url, password, redisPorts }: Cluster, shard: number): Promise<Run> {
+async function openRedis(): Promise<Run> {
   const isValkey = url === undefined;
-  const generator = new PipelineGenerator(password, isValkey ? keysOfShard(shard) : (index) => firstKey + index);
+  const keyAt =
+    isValkey && share !== undefined
+      ? keysWhere((key) => Math.floor((slotOfKey(key) * share.of) / SLOTS) === share.index)
+      : (index: number): number => firstKey + index;
+  const generator = new PipelineGenerator(password, keyAt);
   const { fill, keys, actions } = WORKLOADS[load];
   const common = { kind: 'load', serverPids: [], waitsForDisks: isValkey, countsLateReplies: true } as const;
-  const scaled = (count = 0): number => (count * processes) / 3;
-  await generator.run({ kind: 'connect', ports: redisPorts, connections });
+  await generator.run({ kind: 'connect', ports: redisPorts, connections: CONNECTIONS });
   if (fill !== undefined)
-    await generator.run({
-      ...common,
-      load: repeat(FRESH, ...fill.commands),
-      depth: FILL_DEPTH,
-      actions: scaled(fill.count),
-    });
-  const larger = { actions, keys: keys.order === 'fresh' ? keys : { ...keys, count: scaled(keys.count) } };
-  return async (depth, seconds) => (await generator.run({ ...common, load: larger, depth, seconds }))?.operations ?? 0;
+    await generator.run({ ...common, load: repeat(FRESH, ...fill.commands), depth: FILL_DEPTH, actions: fill.count });
+  return async (depth, seconds) =>
+    (await generator.run({ ...common, load: { keys, actions }, depth, seconds }))?.operations ?? 0;
 }
 
-let runs: Run[] | undefined;
+let run: Run | undefined;
 
 serveJobs(async (job: Job): Promise<RunResult> => {
   if (job.kind !== 'closed') throw new Error(`this generator does not ${job.kind}`);
-  runs ??= await Promise.all(load in CLIENT_CALLS ? [openClients()] : clusters.map(openRedis));
+  run ??= await (load in CLIENT_CALLS ? openClient(url ?? '') : openRedis());
   const [cpu, startMs] = [startCpuMeter(job.serverPids), performance.now()];
-  const counts = await Promise.all(runs.map((run) => run(job.depth, job.seconds)));
-  const [operations, seconds] = [counts.reduce((sum, count) => sum + count), (performance.now() - startMs) / 1000];
+  const operations = await run(job.depth, job.seconds);
+  const seconds = (performance.now() - startMs) / 1000;
   return { operations, seconds, errors: 0, mismatches: 0, latency: undefined, ...cpu() };
 });

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { type Context, profileFolder } from '../context.js';
-import type { ScaleSetup } from '../generators/jobs.js';
+import type { ScaleTarget } from '../generators/jobs.js';
 import { redisPassword } from '../generators/redis-opening.js';
 import { type MemdbPeer, memdbMetric, startMemdb } from './memdb.js';
 import { startValkeyCluster } from './valkey.js';
@@ -8,9 +8,10 @@ import { startValkeyCluster } from './valkey.js';
 /** The processes of one side of a comparison, in one or several clusters. */
 export interface Fleet {
   readonly name: string;
-  readonly pids: readonly number[];
-  /** Of Valkey Cluster: its shards. */
-  readonly clusters: ScaleSetup['clusters'];
+  /** The processes of each server. */
+  readonly servers: readonly (readonly number[])[];
+  /** One for each copyset, or shard of Valkey Cluster. */
+  readonly targets: readonly ScaleTarget[];
   /** The syncs of all logs so far. Valkey does not count them. */
   syncs(): Promise<number>;
   stop(): Promise<void>;
@@ -36,12 +37,15 @@ export async function startMemdbFleet(context: Context, name: string, shape: Fle
   );
   return {
     name,
-    pids: peers.flatMap(({ pids }) => (processes === 1 ? pids : pids.flatMap(childrenOf))),
-    clusters: peers.map(({ url, redisPorts, credentials }) => ({
-      url,
-      redisPorts,
-      password: redisPassword(credentials),
-    })),
+    servers: peers.flatMap(({ pids }) => pids.map((pid) => (processes === 1 ? [pid] : childrenOf(pid)))),
+    targets: peers.flatMap(({ url, redisPorts, credentials }) =>
+      sharesOf((nodes * processes) / 3).map((share) => ({
+        url,
+        redisPorts,
+        password: redisPassword(credentials),
+        share,
+      })),
+    ),
     async syncs() {
       const ports = peers.flatMap(({ httpPorts }) => httpPorts);
       const counts = await Promise.all(ports.map((port) => memdbMetric(port, 'memdb_log_sync_seconds_count')));
@@ -56,7 +60,12 @@ export async function startMemdbFleet(context: Context, name: string, shape: Fle
 
 export async function startValkeyFleet({ children }: Context, name: string, shards: number): Promise<Fleet> {
   const { ports, pids, stop } = await startValkeyCluster(children, shards);
-  return { name, pids, stop, clusters: ports.map((port) => ({ redisPorts: [port] })), syncs: async () => Number.NaN };
+  const targets = sharesOf(shards).map((share) => ({ redisPorts: [ports[share.index]], share }));
+  return { name, servers: pids.map((pid) => [pid]), targets, stop, syncs: async () => Number.NaN };
+}
+
+function sharesOf(of: number): { index: number; of: number }[] {
+  return Array.from({ length: of }, (_, index) => ({ index, of }));
 }
 
 function childrenOf(pid: number): number[] {

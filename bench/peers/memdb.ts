@@ -25,7 +25,7 @@ interface OwnSetup {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-interface MemdbOptions {
+export interface MemdbOptions {
   readonly durability: 'none' | 'sync';
   /** Founders of the cluster; more than one run unpinned. */
   readonly nodes: number;

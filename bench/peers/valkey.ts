@@ -56,7 +56,11 @@ export async function startReplicatedValkey(children: Children): Promise<Peer> {
     await Promise.all(servers.map((server) => children.stop(server)));
     for (const directory of directories) rmSync(directory, { recursive: true });
   };
-  return { ports: [ports[0]], pids: servers.map(({ pid }) => pid), stop };
+  const loggedBytes = async (): Promise<number> => {
+    const info = await redisCommand(ports[0], 'INFO persistence\r\n', (reply) => reply.endsWith('\r\n\r\n'));
+    return Number(/aof_current_size:(\d+)/.exec(info)?.[1]);
+  };
+  return { ports: [ports[0]], pids: servers.map(({ pid }) => pid), loggedBytes, stop };
 }
 
 /** A Valkey Cluster whose shards are as durable as that. Its ports are those of the primaries, which have equal ranges of slots. */

@@ -1,5 +1,6 @@
 import { chosen } from '../choices.js';
 import { attempt, type Context, OTHER, type Part, profileFolder } from '../context.js';
+import { STRUCTURE_CALLS } from '../generators/client-calls.js';
 import { startCalls } from '../generators/generator-handle.js';
 import type { CallsSetup } from '../generators/jobs.js';
 import { createApplication } from '../peers/application.js';
@@ -9,9 +10,9 @@ import { type MemdbPeer, startMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { tlsSettings } from '../peers/tls.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
-import { closedLoop, type Side, WARM_SECONDS } from './rounds.js';
+import { closedLoop, inAlternation, type Side, WARM_SECONDS } from './rounds.js';
 import { atLeast, rowOfRounds } from './row.js';
-import { type CountedRound, counted, Traffic } from './traffic.js';
+import { counted, Traffic } from './traffic.js';
 
 type Shape = Pick<CallsSetup, 'call'> & Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>>;
 
@@ -21,7 +22,13 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'web-set': [{ call: 'set', isApart: true }, 2, 'set, each from its own callback'],
   cas: [{ call: 'cas' }, 1.6],
   add: [{ call: 'add' }, 1.2, "a counter's add, at quorum"],
-  get: [{ call: 'get' }, 1],
+  'serial-add': [{ call: 'serial-add' }, 1.1, 'a serial add'],
+  'try-add': [{ call: 'try-add' }, 0.8, 'tryAdd'],
+  change: [{ call: 'change' }, 1],
+  hash: [{ call: 'hash' }, 1, "a hash's set"],
+  lock: [{ call: 'lock' }, 1, 'lock and release'],
+  transaction: [{ call: 'transaction' }, 1, 'a transaction of two keys'],
+  get: [{ call: 'get' }, 1.5],
   'quorum-get': [{ call: 'quorum-get' }, 0.8, 'quorumGet'],
   mixed: [{ call: 'mixed' }],
   'lone-set': [{ call: 'set', callers: 1 }],
@@ -55,7 +62,7 @@ export const calls: Part = {
     const traffic = new Traffic();
     for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
       const able = stores.filter(({ library }) =>
-        load === 'hot-update' ? library === 'memdb' : library !== 'etcd3' || load !== 'add',
+        load === 'hot-update' ? library === 'memdb' : library !== 'etcd3' || !(load in STRUCTURE_CALLS),
       );
       await attempt(context, load, () => measureLoad(context, load, able, traffic));
     }
@@ -117,10 +124,9 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
   });
   for (const [at, side] of sides.entries())
     await closedLoop(side, 1, stores[at].library === 'memdb' ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS));
-  const results = sides.map((): CountedRound[] => []);
-  for (let round = 0; round < rounds; round++)
-    for (const [at, side] of sides.entries())
-      results[at].push(await counted(stores[at].peer, () => closedLoop(side, 1, seconds)));
+  const results = await inAlternation(rounds, sides, (side, at) =>
+    counted(stores[at].peer, () => closedLoop(side, 1, seconds)),
+  );
   for (const { generator } of sides) await generator.stop();
   const [memdb, ...others] = results;
   for (const [at, peer] of others.entries()) {

@@ -2,7 +2,8 @@ import { GENERATOR_CORE } from '../children.js';
 import { type Context, profileFolder } from '../context.js';
 import { startPipelines } from '../generators/generator-handle.js';
 import { type Command, FRESH, repeat } from '../generators/load.js';
-import { type MemdbPeer, withMemdb } from '../peers/memdb.js';
+import { createApplication, primaryPortOf } from '../peers/application.js';
+import { type MemdbOptions, type MemdbPeer, withMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import type { Side } from './rounds.js';
 
@@ -16,9 +17,10 @@ export function onThreeNodes<Result>(
   row: string,
   checkout: string | undefined,
   use: (memdb: MemdbPeer) => Promise<Result>,
+  more: Pick<MemdbOptions, 'setUp'> = {},
 ): Promise<Result> {
   const profileDirectory = profileFolder(context, checkout === undefined ? row : `${row}-other`);
-  return withMemdb(context.children, { durability: 'sync', nodes: 3, checkout, profileDirectory }, use);
+  return withMemdb(context.children, { durability: 'sync', nodes: 3, checkout, profileDirectory, ...more }, use);
 }
 
 /** A generator of Redis commands whose connections are spread over all nodes. Beside a single node it has its own core. */
@@ -28,6 +30,21 @@ export async function pipelinesTo({ children }: Context, memdb: MemdbPeer, datab
   const side = { generator, pids: memdb.pids };
   if (database !== 0) await generator.ask({ kind: 'select', database });
   return side;
+}
+
+/** A generator in a new application, whose connections go where its Sentinel sends them. */
+export async function pipelinesToApplication(
+  { children }: Context,
+  memdb: MemdbPeer,
+  sentinelPort: number,
+  checkout: string | undefined,
+): Promise<Side> {
+  const application = await createApplication(memdb, checkout);
+  const { username, password } = new URL(application.redisUrl);
+  const generator = startPipelines(children, undefined);
+  const ports = [await primaryPortOf(application, sentinelPort)];
+  await generator.ask({ kind: 'connect', ports, connections: CLIENTS, login: [username, password] });
+  return { generator, pids: memdb.pids };
 }
 
 export async function pipelinesToValkey({ children }: Context, { ports, pids }: Peer): Promise<Side> {

@@ -1,7 +1,6 @@
-import { freePorts } from '../children.js';
 import { type Context, OTHER, type Part, partOfLoads, profileFolder } from '../context.js';
 import { startBullMq } from '../generators/generator-handle.js';
-import { createApplication } from '../peers/application.js';
+import { createApplication, MASTER_NAME, threeSentinels } from '../peers/application.js';
 import { type MemdbPeer, withMemdb } from '../peers/memdb.js';
 import { startReplicatedValkey, startValkey } from '../peers/valkey.js';
 import { groupRows } from './groups.js';
@@ -56,16 +55,14 @@ async function onQueue<Result>(
   checkout: string | undefined,
   use: (side: Side, memdb: MemdbPeer) => Promise<Result>,
 ): Promise<Result> {
-  const sentinelPorts = await freePorts(3);
-  const setUp = async () =>
-    sentinelPorts.map((port) => ({ settings: { 'redis.sentinel_listen': `127.0.0.1:${port}` }, environment: {} }));
+  const { ports: sentinelPorts, setUp } = await threeSentinels();
   const profileDirectory = profileFolder(context, `queues-${name}`);
   return await withMemdb(
     context.children,
     { durability: 'sync', nodes: 3, checkout, profileDirectory, setUp },
     async (memdb) => {
       const { username, password } = new URL((await createApplication(memdb, checkout)).redisUrl);
-      const generator = startBullMq(context.children, { masterName: 'memdb', username, password });
+      const generator = startBullMq(context.children, { masterName: MASTER_NAME, username, password });
       return await withJobs({ generator, pids: memdb.pids }, sentinelPorts, (side) => use(side, memdb));
     },
   );

@@ -34,7 +34,36 @@ export function closedLoop({ generator, pids }: Side, depth: number, seconds: nu
   return generator.measure({ kind: 'closed', depth, seconds, serverPids: pids });
 }
 
-/** A B C A B C …, after a warm-up of each. Returns the rounds of each side. */
+/** A B C C B A A …, so that no side always follows the same one. Returns the rounds of each side. */
+export async function inAlternation<One, Result>(
+  rounds: number,
+  sides: readonly One[],
+  run: (side: One, at: number) => Promise<Result>,
+): Promise<Result[][]> {
+  const results = sides.map((): Result[] => []);
+  const order = [...sides.keys()];
+  for (let round = 0; round < rounds; round++, order.reverse())
+    for (const at of order) results[at].push(await run(sides[at], at));
+  return results;
+}
+
+/** Runs that have followed each other, as one. It has no latency. */
+export function joined(runs: readonly RunResult[]): RunResult {
+  const sum = (field: Exclude<keyof RunResult, 'latency' | 'latenciesMs'>): number =>
+    runs.reduce((total, run) => total + run[field], 0);
+  return {
+    operations: sum('operations'),
+    seconds: sum('seconds'),
+    errors: sum('errors'),
+    mismatches: sum('mismatches'),
+    serverCpuNs: sum('serverCpuNs'),
+    busiestCpuNs: sum('busiestCpuNs'),
+    generatorCpuNs: sum('generatorCpuNs'),
+    latency: undefined,
+  };
+}
+
+/** Rounds in alternation, after a warm-up of each side. */
 export async function alternate(
   { options }: Context,
   sides: readonly Side[],
@@ -42,10 +71,7 @@ export async function alternate(
   warmSeconds: number = options.warmSeconds ?? WARM_SECONDS,
 ): Promise<RunResult[][]> {
   for (const side of sides) await closedLoop(side, depth, warmSeconds);
-  const results = sides.map((): RunResult[] => []);
-  for (let round = 0; round < options.rounds; round++)
-    for (const [index, side] of sides.entries()) results[index].push(await closedLoop(side, depth, options.seconds));
-  return results;
+  return await inAlternation(options.rounds, sides, (side) => closedLoop(side, depth, options.seconds));
 }
 
 /** The rounds of one side. */

@@ -4,31 +4,40 @@ import { chosen } from '../choices.js';
 import { attempt, type Context, OTHER, type Part } from '../context.js';
 import { CpuLimits } from '../control-groups.js';
 import { CLIENT_CALLS } from '../generators/client-calls.js';
-import { startClient, startScaleLoad } from '../generators/generator-handle.js';
+import { type GeneratorHandle, startClient, startScaleLoad } from '../generators/generator-handle.js';
 import type { RunResult } from '../generators/jobs.js';
 import { type Fleet, type FleetShape, startMemdbFleet, startValkeyFleet } from '../peers/fleet.js';
 import { aligned } from '../report.js';
 import { type Spread, spread } from '../statistics.js';
-import { sentTcpSegments, startCpuMeter } from '../usage.js';
-import { closedLoop, type Side } from './rounds.js';
+import { cpuNanoseconds, sentTcpSegments, startCpuMeter } from '../usage.js';
+import { inAlternation, joined } from './rounds.js';
 import { atMost, rowOfCpu } from './row.js';
 
 const [OURS, BASELINE, VALKEY] = ['MemDB', 'clusters of three', 'Valkey Cluster'];
+/** The cluster of `OURS`, when each of its generators uses the keys of all copysets. */
+const SCATTERED = 'MemDB, scattered keys';
 const CHOICES = {
-  loads: [...Object.keys(CLIENT_CALLS), 'cache', 'limiter', 'session', 'rest'],
-  nodes: ['3', '6', '12', '3x4'],
+  loads: ['set', 'get', 'quorum-get', 'mixed', 'cas', 'add', 'cache', 'limiter', 'session', 'rest'],
+  nodes: ['3', '6', '12', '3x3'],
   depths: ['1', '16'],
-  cores: ['all', '0.1'],
-  peers: ['threes', 'valkey'],
+  cores: ['all', '0.3', '0.1'],
+  peers: ['scattered', 'threes', 'valkey'],
 };
-const WARM_SECONDS_PER_PROCESS = 2;
+/** V8 compiles a function after so many calls, not after so much time. */
+const WARM_CALLS_PER_PROCESS = 200_000;
 /** The sides warm up in turns, so that none has rested for longer than the others when the rounds begin. */
 const WARM_SLICE_SECONDS = 2;
 /** Before each round, so that the nodes have ended their rest. */
 const LEAD_SECONDS = 0.3;
 const [SETTLE_SECONDS, REST_SECONDS] = [15, 15];
-/** Each load has so many key numbers to itself. */
-const KEYS_OF_LOAD = 100_000_000;
+/** Each generator has so many key numbers to itself. */
+const KEYS_OF_GENERATOR = 100_000_000;
+const GENERATORS_OF_LOAD = 100;
+
+/** A fleet with a generator for each of its targets. */
+interface Loaded extends Fleet {
+  readonly generators: readonly GeneratorHandle[];
+}
 
 interface Round extends RunResult {
   readonly messages: number;
@@ -46,7 +55,7 @@ interface Line {
 
 export const scale: Part = {
   about:
-    '3 to 12 processes in one cluster, beside clusters of three and a durable Valkey Cluster (--cores 0.1 needs root)',
+    '3 to 12 processes in one cluster, beside clusters of three and a durable Valkey Cluster (--cores is that of a server, and needs root; 3x3 has three processes on each server)',
   choices: CHOICES,
   takesOther: true,
   async measure(context) {
@@ -75,36 +84,41 @@ async function measureLoads(context: Context, nodes: string, loads: readonly str
   const peers = chosen(context.options.choices, CHOICES, 'peers');
   const fleets: Fleet[] = [];
   for (const [name, shape] of buildsOf(context, nodes)) fleets.push(await startMemdbFleet(context, name, shape));
-  const clusters = fleets[0].pids.length / 3;
+  const clusters = fleets[0].targets.length;
   if (peers.includes('threes') && clusters > 1)
     fleets.push(await startMemdbFleet(context, BASELINE, { clusters, servers: 3, processes: 1 }));
   if (peers.includes('valkey') && loads.some((load) => !(load in CLIENT_CALLS)))
     fleets.push(await startValkeyFleet(context, VALKEY, clusters));
   for (const load of loads) {
     const able = fleets.filter(({ name }) => name !== VALKEY || !(load in CLIENT_CALLS));
+    const targets = fleets[0].targets.map((target) => ({ ...target, share: undefined }));
+    if (peers.includes('scattered') && clusters > 1 && load in CLIENT_CALLS)
+      able.push({ ...fleets[0], name: SCATTERED, targets });
     lines.push(...(await measureLoad(context, nodes, load, able)));
   }
   for (const fleet of fleets) await fleet.stop();
 }
 
 async function measureLoad(context: Context, nodes: string, name: string, fleets: readonly Fleet[]): Promise<Line[]> {
-  const { choices, warmSeconds = WARM_SECONDS_PER_PROCESS * fleets[0].pids.length } = context.options;
+  const { choices, rounds: count, seconds } = context.options;
   const depths = chosen(choices, CHOICES, 'depths').map(Number);
-  const firstKey = KEYS_OF_LOAD * CHOICES.loads.indexOf(name);
+  let generator = GENERATORS_OF_LOAD * CHOICES.loads.indexOf(name);
   context.progress(`${name}, ${nodes} nodes`);
-  const sides = fleets.map((fleet) => {
-    const { clusters, pids } = fleet;
-    const setup = { load: name, firstKey, clusters, processes: pids.length / clusters.length };
-    return { ...fleet, generator: startScaleLoad(context.children, setup) };
+  const sides = fleets.map((fleet): Loaded => {
+    const setups = fleet.targets.map((target) => ({
+      ...target,
+      load: name,
+      firstKey: KEYS_OF_GENERATOR * generator++,
+    }));
+    return { ...fleet, generators: setups.map((setup) => startScaleLoad(context.children, setup)) };
   });
-  for (let slice = 0; slice < warmSeconds / WARM_SLICE_SECONDS; slice++)
-    for (const side of sides.filter((one) => slice === 0 || one.name !== VALKEY))
-      await closedLoop(side, depths[slice % depths.length], WARM_SLICE_SECONDS);
+  await warmUp(context, sides, depths);
   const lines: Line[] = [];
   for (const cores of chosen(choices, CHOICES, 'cores')) {
     for (const depth of depths) {
       const load = `${name}, depth ${depth}`;
-      const rounds = await alternate(context, sides, depth, cores);
+      // The sides that wait are not frozen. To a cluster that is a fault, and the next round would measure its recovery.
+      const rounds = await inAlternation(count, sides, (side) => runRound(side, depth, seconds, cores));
       for (const [at, { name: fleet }] of sides.entries()) {
         lines.push({ load, nodes, cores, fleet, rounds: rounds[at] });
         if (at === 0 || cores !== 'all') continue;
@@ -115,39 +129,53 @@ async function measureLoad(context: Context, nodes: string, name: string, fleets
       }
     }
   }
-  for (const { generator } of sides) await generator.stop();
+  for (const one of sides.flatMap(({ generators }) => generators)) await one.stop();
   return lines;
 }
 
-/** The sides that wait are not frozen. To a cluster that is a fault, and the next round would measure its recovery. */
-async function alternate(
-  context: Context,
-  sides: readonly (Side & Fleet)[],
-  depth: number,
-  cores: string,
-): Promise<Round[][]> {
-  const rounds = sides.map((): Round[] => []);
-  for (let round = 0; round < context.options.rounds; round++)
-    for (const [at, side] of sides.entries())
-      rounds[at].push(await runRound(side, depth, context.options.seconds, cores));
-  return rounds;
+/** Goes on until each of MemDB's processes has had its calls, or for the seconds of `--warm`. */
+async function warmUp({ options }: Context, sides: readonly Loaded[], depths: readonly number[]): Promise<void> {
+  const { warmSeconds } = options;
+  const compiling = sides.filter(({ name }) => name !== VALKEY && name !== SCATTERED);
+  const left = new Map(compiling.map((side) => [side, WARM_CALLS_PER_PROCESS * side.servers.flat().length]));
+  const isWarm = (slices: number): boolean =>
+    warmSeconds === undefined ? Math.max(...left.values()) <= 0 : slices * WARM_SLICE_SECONDS >= warmSeconds;
+  for (let slice = 0; !isWarm(slice); slice++)
+    for (const side of slice === 0 ? sides : compiling) {
+      const { operations } = await closedLoops(side, depths[slice % depths.length], WARM_SLICE_SECONDS);
+      left.set(side, (left.get(side) ?? 0) - operations);
+    }
 }
 
-async function runRound(side: Side & Fleet, depth: number, seconds: number, cores: string): Promise<Round> {
-  await closedLoop(side, depth, LEAD_SECONDS);
+/** Runs all generators at once. The rate of the result is the sum of theirs, and its busiest server counts with all its processes. */
+async function closedLoops({ generators, servers }: Loaded, depth: number, seconds: number): Promise<RunResult> {
+  const before = servers.map(cpuNanoseconds);
+  const runs = await Promise.all(
+    generators.map((one) => one.measure({ kind: 'closed', depth, seconds, serverPids: [] })),
+  );
+  const used = servers.map((pids, at) => cpuNanoseconds(pids) - before[at]);
+  const all = joined(runs);
+  const rate = runs.reduce((sum, run) => sum + run.operations / run.seconds, 0);
+  const serverCpuNs = used.reduce((sum, ns) => sum + ns);
+  return { ...all, seconds: all.operations / rate, serverCpuNs, busiestCpuNs: Math.max(...used) };
+}
+
+async function runRound(side: Loaded, depth: number, seconds: number, cores: string): Promise<Round> {
+  await closedLoops(side, depth, LEAD_SECONDS);
   const [syncs, segments] = [await side.syncs(), sentTcpSegments()];
   const limits = new CpuLimits(cores === 'all' ? Number.POSITIVE_INFINITY : Number(cores));
-  for (const pid of side.pids) limits.add(pid);
-  const result = await closedLoop(side, depth, seconds).finally(limits.lift);
+  for (const [first, ...others] of side.servers) limits.add(first, ...others);
+  const result = await closedLoops(side, depth, seconds).finally(limits.lift);
   return { ...result, messages: sentTcpSegments() - segments, syncs: (await side.syncs()) - syncs };
 }
 
 async function measureRest(context: Context, nodes: string): Promise<void> {
   for (const [name, shape] of buildsOf(context, nodes)) {
     context.progress(`rest, ${nodes} nodes`);
-    const { pids, clusters, stop } = await startMemdbFleet(context, name, shape);
+    const { servers, targets, stop } = await startMemdbFleet(context, name, shape);
+    const pids = servers.flat();
     for (const count of [0, context.options.keys ?? 1_000_000]) {
-      const client = startClient(context.children, 'memdb', undefined, clusters[0].url ?? '');
+      const client = startClient(context.children, 'memdb', undefined, targets[0].url ?? '');
       await client.ask({ kind: 'fill', first: 0, count, depth: 1024 });
       await client.stop();
       await sleep(1000 * (context.options.warmSeconds ?? SETTLE_SECONDS));
@@ -170,10 +198,14 @@ function rateOf({ rounds }: Line): Spread {
 
 function tableOf(lines: readonly Line[]): string[] {
   const body = lines.map((line) => {
-    const each = (field: 'serverCpuNs' | 'messages' | 'syncs'): number =>
+    const each = (field: 'serverCpuNs' | 'busiestCpuNs' | 'generatorCpuNs' | 'messages' | 'syncs'): number =>
       spread(line.rounds.map((round) => round[field] / round.operations)).median;
     const { median, min, max } = rateOf(line);
-    const costs = [(each('serverCpuNs') / 1000).toFixed(1), each('messages').toFixed(3), each('syncs').toFixed(3)];
+    const costs = [
+      ...(['serverCpuNs', 'busiestCpuNs', 'generatorCpuNs'] as const).map((ns) => (each(ns) / 1000).toFixed(1)),
+      each('messages').toFixed(3),
+      each('syncs').toFixed(3),
+    ];
     return [
       line.load,
       line.nodes,
@@ -184,7 +216,20 @@ function tableOf(lines: readonly Line[]): string[] {
     ];
   });
   return aligned([
-    ['for one operation', 'nodes', 'cores', '', 'rate', 'least', 'greatest', 'CPU µs', 'messages', 'syncs'],
+    [
+      'for one operation',
+      'nodes',
+      'cores',
+      '',
+      'rate',
+      'least',
+      'greatest',
+      'CPU µs',
+      'busiest server',
+      'generators',
+      'messages',
+      'syncs',
+    ],
     ...body,
   ]);
 }
@@ -194,6 +239,6 @@ function chartOf(lines: readonly Line[]): string {
   const bars = lines
     .filter((line) => line.cores === cores)
     .map((line): Bar => ({ panel: line.load, group: line.nodes, series: line.fleet, value: rateOf(line) }));
-  const share = cores === 'all' ? 'which share all cores' : `each with ${cores} cores`;
+  const share = cores === 'all' ? 'which share all cores' : `with ${cores} cores for each server`;
   return panelsOf(`Operations a second, by the number of processes, ${share}`, bars);
 }

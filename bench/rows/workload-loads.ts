@@ -7,6 +7,7 @@ import {
   KEY,
   type Load,
   OK,
+  RELEASE_SCRIPT,
   read,
   repeat,
   script,
@@ -19,8 +20,8 @@ export interface Workload extends Load {
   readonly fill?: { readonly count: number; readonly commands: readonly Command[] };
   /** The least ratio to the durable Valkey in database 0; default 1. */
   readonly target?: number;
-  /** The same in an atomic database; by default none. */
-  readonly atomicTarget?: number;
+  /** The same in an application; by default none. */
+  readonly applicationTarget?: number;
 }
 
 /** Few enough that storing them is no warm-up. */
@@ -36,11 +37,7 @@ const STORED = {
 
 export const TOKEN_BYTES = 32;
 export const ACQUIRE: Command = write(['SET', KEY, value(TOKEN_BYTES), 'NX', 'PX', '600000'], OK);
-export const RELEASE: Command = script(
-  'if redis.call("get", KEYS[1]) == ARGV[1] then return redis.call("del", KEYS[1]) else return 0 end',
-  [value(TOKEN_BYTES)],
-  integer(1),
-);
+export const RELEASE: Command = script(RELEASE_SCRIPT, [value(TOKEN_BYTES)], integer(1));
 
 const HASH_SETS = ['a', 'b', 'c', 'd'].map((name) => write(['HSET', `hash:${name}`, KEY, value(180)], integer(0, 1)));
 const [HASH_FIELDS, RANKED_MEMBERS, LISTS] = [50_000, 100_000, 8];
@@ -54,7 +51,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       { weight: 9, commands: [GET] },
       { weight: 1, commands: [SET] },
     ],
-    atomicTarget: 1,
+    applicationTarget: 1,
   },
   limiter: {
     ...repeat(
@@ -64,7 +61,7 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       write(['PEXPIRE', KEY, '10000'], integer(0, 1)),
     ),
     target: 0.9,
-    atomicTarget: 1,
+    applicationTarget: 1.3,
   },
   session: {
     ...STORED,
@@ -73,9 +70,9 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
       { weight: 1, commands: [GET, SET] },
     ],
     target: 0.65,
-    atomicTarget: 1,
+    applicationTarget: 1.3,
   },
-  lock: { ...repeat(FRESH, ACQUIRE, RELEASE), target: 0.7, atomicTarget: 1 },
+  lock: { ...repeat(FRESH, ACQUIRE, RELEASE), target: 0.7, applicationTarget: 1.3 },
   hashes: {
     fill: { count: HASH_FIELDS, commands: HASH_SETS },
     keys: { order: 'uniform', count: HASH_FIELDS },
@@ -98,4 +95,9 @@ export const WORKLOADS: Readonly<Record<string, Workload>> = {
   ),
 };
 
-export const WORKLOAD_CHOICES: Choices = { loads: Object.keys(WORKLOADS), databases: ['0', '16'], depths: ['1', '16'] };
+/** In an application, all connections go where Sentinel sends them. In a database with a number, they are spread over the nodes. */
+export const WORKLOAD_CHOICES: Choices = {
+  loads: Object.keys(WORKLOADS),
+  databases: ['application', '0', '16'],
+  depths: ['1', '16'],
+};

@@ -13,7 +13,6 @@ test('bench: command-line options select the cases to run, and unsupported ones 
   t.deepEqual(chosen(choices, WORKLOAD_CHOICES, 'depths'), ['1', '16']);
   t.throws(() => parseOptions(['workloads', '--depths', '2']), { message: '--depths of workloads are 1, 16, not "2"' });
   t.throws(() => parseOptions(['speed', '--loads', 'lock']), { message: 'speed takes no --loads' });
-  t.throws(() => parseOptions(['cas', '--one-entry']), { message: 'only workloads takes --one-entry' });
   t.throws(() => parseOptions(['cas', '--other', '.']), { message: /^only calls, workloads, .* take --other$/ });
 });
 
