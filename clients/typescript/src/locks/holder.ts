@@ -18,7 +18,9 @@ export class Holder implements Lock, Party {
   readonly token: number;
   readonly #host: Host;
   readonly #lease: Lease;
-  readonly #stopper: AbortController = new AbortController();
+  /** Both are made only for a program that asks for `signal`, since they cost more than the requests of a short hold. */
+  #stopper: AbortController | undefined;
+  #reasonOfEnd: (() => MemDbError) | undefined;
   /** The calls of `renew` that await a renewal. */
   readonly #renewals: Set<Renewal> = new Set();
   #lastError: MemDbError | undefined;
@@ -33,15 +35,22 @@ export class Holder implements Lock, Party {
   }
 
   get signal(): AbortSignal {
+    this.#stopper ??= new AbortController();
+    if (this.#reasonOfEnd !== undefined && !this.#stopper.signal.aborted) this.#stopper.abort(this.#reasonOfEnd());
     return this.#stopper.signal;
   }
 
+  get #isEnded(): boolean {
+    return this.#reasonOfEnd !== undefined;
+  }
+
   isHeld(): boolean {
-    if (!this.signal.aborted && this.#host.ports.clock.monotonicMs() >= this.#lease.msAt(1)) {
+    if (!this.#isEnded && this.#host.ports.clock.monotonicMs() >= this.#lease.msAt(1)) {
       const message = `The lock is lost: its lease of ${this.#lease.ticket.leaseMs} ms was not renewed in time.`;
-      this.#end(new MemDbError('timeout', message, { outcome: 'not-applied', cause: this.#lastError }));
+      const cause = this.#lastError;
+      this.#end(() => new MemDbError('timeout', message, { outcome: 'not-applied', cause }));
     }
-    return !this.signal.aborted;
+    return !this.#isEnded;
   }
 
   async renew(): Promise<boolean> {
@@ -52,7 +61,7 @@ export class Holder implements Lock, Party {
 
   release(): Promise<void> {
     this.#released ??= leave(this.#host, this.#lease.ticket);
-    this.#end(new MemDbError('aborted', 'The lock was released.', { outcome: 'not-applied' }));
+    this.#end(() => new MemDbError('aborted', 'The lock was released.', { outcome: 'not-applied' }));
     return this.#released;
   }
 
@@ -76,29 +85,30 @@ export class Holder implements Lock, Party {
 
   onFailure(error: MemDbError, isFinal: boolean): void {
     this.#lastError = error;
-    if (isFinal) this.#end(error);
+    if (isFinal) this.#end(() => error);
     for (const { reject } of this.#renewals) reject(error);
     this.#renewals.clear();
   }
 
   onClientClosed(): void {
-    this.#end(closedError());
+    this.#end(closedError);
     void this.release();
   }
 
   #isStillFirst(): boolean {
     if (this.isHeld() && this.#host.view.placeOf(this.#lease.ticket) !== 0) {
       const message = 'The lock is lost: its key was deleted, flushed, evicted or overwritten.';
-      this.#end(new MemDbError('aborted', message, { outcome: 'not-applied' }));
+      this.#end(() => new MemDbError('aborted', message, { outcome: 'not-applied' }));
     }
-    return !this.signal.aborted;
+    return !this.#isEnded;
   }
 
-  #end(reason: MemDbError): void {
-    if (this.signal.aborted) return;
+  #end(reason: () => MemDbError): void {
+    if (this.#isEnded) return;
     this.#host.remove(this);
     for (const { resolve } of this.#renewals) resolve(false);
     this.#renewals.clear();
-    this.#stopper.abort(reason);
+    this.#reasonOfEnd = reason;
+    this.#stopper?.abort(reason());
   }
 }
