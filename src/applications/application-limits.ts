@@ -131,13 +131,17 @@ export class ApplicationLimits {
     return `the limits of the applications add up to ${showBytes(bytes)} on this node, and only ${showBytes(fitting)} fits its storage.max_memory of ${showBytes(memoryBytesMax)}, so one can fill it for all: ${remedy}`;
   }
 
-  /** The live data for which this node would still have room with all applications at their limits; undefined if it sets no bound. */
-  get spareBytes(): number | undefined {
+  /**
+   * The live data for which this node would still have room with all applications at their limits, whose indexes of ranges are then
+   * so much larger. Undefined if it sets no bound.
+   */
+  spareBytesBeside(indexGrowthBytes: number): number | undefined {
     const { bounds, evicts, liveBytes, nameTreeBytes } = this.#options.store;
     if (bounds.memoryBytesMax === 0 || evicts) return undefined;
     const used = [...this.#byName.values()].reduce((sum, { total }) => sum + total, 0);
     const otherBytes = Math.max(0, liveBytes - nameTreeBytes - DATA_PER_LIMIT_BYTE * used);
-    const planned = DATA_PER_LIMIT_BYTE * Math.max(used, this.#bytesWhenFull) + nameTreeBytes + otherBytes;
+    const planned =
+      DATA_PER_LIMIT_BYTE * Math.max(used, this.#bytesWhenFull) + nameTreeBytes + indexGrowthBytes + otherBytes;
     return Math.max(0, Math.floor(dataBytesWithin(bounds.memoryBytesMax) - planned));
   }
 

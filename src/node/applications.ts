@@ -53,7 +53,7 @@ export function reportApplications(
     granted: grantedBy(keys),
     redis: redis?.advertised,
     redisPorts: redis?.advertisedPorts,
-    spareBytes: applications.spareBytes,
+    spareBytes: applications.spareBytesBeside(replication.indexRoom.expectedGrowthBytes),
     warning: applications.warning,
   };
 }

@@ -133,8 +133,18 @@ export class IndexRoom {
     return isNearLimit(share, this.#wasNear);
   }
 
-  /** Whether trees would give way if the applications that use them grew to their limits, with names like those they have. */
+  /** By how much the trees in use will grow until their applications are full. */
+  get expectedGrowthBytes(): number {
+    return Math.ceil(this.#whenFull.treeBytes - this.#bytesInUse());
+  }
+
   get #lacksRoomWhenFull(): boolean {
+    const { heldBytes, treeBytes } = this.#whenFull;
+    return heldBytes > this.#ceilingBytes && treeBytes > this.#smallBytes;
+  }
+
+  /** The live data with the trees, and those alone, if the applications that use them grew to their limits, with names like those they have. */
+  get #whenFull(): { readonly heldBytes: number; readonly treeBytes: number } {
     let [heldBytes, treeBytes] = [this.#options.store.candidates.heldBytes, this.#bytesInUse()];
     for (const tally of new Set(this.#holders.flatMap(({ application }) => application ?? []))) {
       const [left, bytes] = [this.#applications.bytesLeftTo(tally), this.#bytesInUse(tally)];
@@ -143,7 +153,7 @@ export class IndexRoom {
       heldBytes += ((tally.total + bytes) * left) / used;
       treeBytes += (bytes * left) / used;
     }
-    return heldBytes > this.#ceilingBytes && treeBytes > this.#smallBytes;
+    return { heldBytes, treeBytes };
   }
 
   /** The memory of the trees that have served lately: all, or those of an application. */

@@ -69,9 +69,13 @@ staged(
     for (let count = 0; count < 300; count++) await db.set(nameOf(count), 'v');
     await stage.pause(2000);
     t.is(warningsOf(stage), '');
+    const admin = stage.adminClient();
+    const spareBytes = async () => ((await admin.admin.status()).applications as { spareBytes: number }).spareBytes;
+    t.true((await spareBytes()) > 2 ** 18);
     await all(db.range());
     await stage.pause(2000);
     t.regex(warningsOf(stage), /the indexes of ranges .* before their applications are full/);
+    t.is(await spareBytes(), 0);
   },
 );
 
