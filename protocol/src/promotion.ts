@@ -26,6 +26,8 @@ export interface LagReport {
   readonly databases: readonly number[];
   /** The number of such collections in the other databases. */
   readonly collections: number;
+  /** The atomic databases whose outdated copy this node has dropped, and of which it has none yet. Releases before 0.8.0 leave it out. */
+  readonly dropped?: readonly number[];
 }
 
 export function isFenced({ promotion }: Pick<WireTopology, 'promotion'>, uuid: string): boolean {

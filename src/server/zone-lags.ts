@@ -1,7 +1,7 @@
 import { type LagReport, summarizeZones, type WireTopology, type ZoneSummary } from '@memdb/protocol';
 import { hasServingMajority } from '../cluster/epochs/epoch-roles.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { allRootKeys } from '../model/root-keys.js';
+import { allRootKeys, type RootKey } from '../model/root-keys.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
@@ -27,6 +27,7 @@ export interface ZoneLagsOptions {
 /** How far each zone is behind, as this node sees it (docs/reference/regions.md#watch-the-lag). */
 export class ZoneLags {
   readonly #options: ZoneLagsOptions;
+  readonly #rootKeys: readonly RootKey[];
   #topology!: WireTopology;
   #zones: readonly ZoneSummary[] = [];
   #byMember: ReadonlyMap<number, StreamLag> = new Map();
@@ -36,6 +37,7 @@ export class ZoneLags {
 
   constructor(options: ZoneLagsOptions) {
     this.#options = options;
+    this.#rootKeys = allRootKeys(options.topology.hashSeed);
     this.#sampledMs = options.turn.nowMs;
     this.#startedMs = options.turn.nowMs;
     this.onEpoch(options.topology);
@@ -91,9 +93,9 @@ export class ZoneLags {
   }
 
   report(): LagReport {
-    const { links, pulls, turn } = this.#options;
+    const { links, pulls, store, turn } = this.#options;
     const hashes = new Set(pulls.unfinished.map(({ hash }) => hash));
-    const roots = hashes.size === 0 ? [] : allRootKeys(this.#topology.hashSeed).filter(({ hash }) => hashes.has(hash));
+    const roots = this.#rootKeys.filter(({ hash }) => hashes.has(hash));
     const secondsSince = (atMsOf: (link: PeerLink) => number | undefined): Record<number, number> =>
       Object.fromEntries(
         links.flatMap((link) => {
@@ -108,6 +110,7 @@ export class ZoneLags {
       behindSeconds: this.#caughtUpMs === undefined ? null : inSeconds(this.#sampledMs - this.#caughtUpMs),
       databases: roots.map(({ database }) => database),
       collections: hashes.size - roots.length,
+      dropped: this.#rootKeys.flatMap(({ database, hash, key }) => (store.serial.isDropped(hash, key) ? database : [])),
     };
   }
 

@@ -1,4 +1,4 @@
-import { Namespace, type SerialState, viewOf } from '@memdb/protocol';
+import { type Ballot, Namespace, type SerialState, viewOf } from '@memdb/protocol';
 import { allowedKeyCountOvershoot } from '../model/limits.js';
 import { PAGE_KEY_BYTES, type Page } from '../model/page.js';
 import { namespaceOf, paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
@@ -441,13 +441,13 @@ export class Store {
   }
 
   /**
-   * Replaces the outdated root in `held` by its bare promise. Its pages stay pinned, since the next root may share them. Returns
+   * Replaces the outdated root in `held` by a bare promise. Its pages stay pinned, since the next root may share them. Returns
    * false if the log has no space.
    */
-  forgetRoot(hash: number, key: Uint8Array, held: SerialState): boolean {
+  forgetRoot(hash: number, key: Uint8Array, held: SerialState, promised: Ballot): boolean {
     if (this.admission(this.serial.stateRecordBytes(key.length, held), RecordKind.tombstone) !== 'ok') return false;
     this.pages.pinChildren(hash, viewOf(held.value), 0);
-    this.serial.appendBarePromise(hash, key, held);
+    this.serial.dropState(hash, key, promised);
     return true;
   }
 

@@ -6,7 +6,14 @@ import { emptyPartitionsText, promotedTopology } from '../../cluster/reconfigura
 import { formatNodeList } from '../../model/away-text.js';
 import { type Peak, peakOf } from '../../provisioning/reconfiguration-room.js';
 import type { CliContext } from '../context/cli-context.js';
-import { checkSurvey, fenceLostNodes, type LossSurvey, surveyLoss } from './loss-survey.js';
+import {
+  checkSurvey,
+  droppedDatabasesOf,
+  droppedDatabasesText,
+  fenceLostNodes,
+  type LossSurvey,
+  surveyLoss,
+} from './loss-survey.js';
 import { addRoomOption, peakPreview, type RoomOptions, requireRoom } from './room-check.js';
 import {
   addReconfigurationOptions,
@@ -22,7 +29,10 @@ export interface LossOptions extends ReconfigurationOptions, RoomOptions {
 /** Adds the options of the commands that give up nodes. */
 export function addLossOptions(command: Command): Command {
   return addRoomOption(addReconfigurationOptions(command))
-    .option('--accept-empty', 'let the partitions that have no replica left begin anew, without their keys')
+    .option(
+      '--accept-empty',
+      'let the partitions and databases that have no replica left begin anew, without their keys',
+    )
     .option('--dry-run', 'show what may be lost, and change nothing');
 }
 
@@ -73,6 +83,7 @@ function lossDetails(survey: LossSurvey) {
   const { topology, survivors, lost, reports, stranded, empty } = survey;
   const held = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
   const atRisk = databasesIn(topology, stranded).filter((database) => held.some((one) => one.database === database));
+  const emptied = [...databasesIn(topology, empty), ...droppedDatabasesOf(survey)];
   const lags = survivors.flatMap(({ number }) => reports.get(number)?.lag ?? []);
   // A survivor lacks all that a lost node has coordinated since its last answer, and what waited in its stream then.
   const silences = lags.flatMap(({ heard, inStep = heard }) => lost.map(({ number }) => inStep[number] ?? Number.NaN));
@@ -86,7 +97,7 @@ function lossDetails(survey: LossSurvey) {
     emptyPartitions: [...empty],
     applications: topology.applications?.all.map(({ name }) => name) ?? [],
     databasesAtRisk: atRisk.map((database) => nameOfDatabase(topology, database)),
-    emptyDatabases: databasesIn(topology, empty).map((database) => nameOfDatabase(topology, database)),
+    emptyDatabases: emptied.map((database) => nameOfDatabase(topology, database)),
     peak: peakOfRebuild(survey) ?? null,
     staleDatabases: [...new Set(lags.flatMap(({ databases }) => databases))],
     staleCollections: lags.reduce((sum, { collections }) => sum + collections, 0),
@@ -107,6 +118,7 @@ function lossText(
   }: ReturnType<typeof lossDetails>,
 ): string {
   const { topology, lost, stranded, empty, isEven, rows } = survey;
+  const dropped = droppedDatabasesOf(survey);
   const joiners = survey.survivors.filter(({ standing }) => standing === 'joining');
   const silence =
     behindSeconds === null
@@ -132,10 +144,11 @@ function lossText(
         topology,
         lost.map(({ number }) => number),
       )}.`,
+    dropped.length > 0 && `All keys, with --accept-empty, where ${droppedDatabasesText(topology, dropped)}.`,
   ];
   const effects = [
     'Stop the programs that can still reach the lost nodes first: those nodes may serve on, and grant locks.',
-    empty.length > 0 &&
+    empty.length + dropped.length > 0 &&
       'Stop the programs that use what is emptied, and restore it before they go on: memdb restore --merge, with --app or --database.',
     'Make sure that nobody has promoted the other side: one of the two would end, with its writes.',
     'A lock may be granted again within its lease, with a higher token. One of the last cas calls may take effect although it returned false.',

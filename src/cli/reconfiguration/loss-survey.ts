@@ -1,5 +1,6 @@
 import { type Client, type ClusterTopology, MemDbError } from '@memdb/client';
 import type { PromotionRequest, WireNode } from '@memdb/protocol';
+import { databasesIn, nameOfDatabase } from '../../cluster/reconfiguration/partition-contents.js';
 import { type Loss, lossOf, promotionRefusal } from '../../cluster/reconfiguration/promotion.js';
 import { formatNodeList } from '../../model/away-text.js';
 import { withApplications } from '../../provisioning/reconfiguration-room.js';
@@ -83,6 +84,26 @@ export function checkSurvey(survey: LossSurvey, acceptsEmpty: boolean): void {
     );
   const refusal = promotionRefusal(topology, requestOf(survey, acceptsEmpty), answers);
   if (refusal !== undefined) throw notPromoted(refusal);
+  const dropped = droppedDatabasesOf(survey);
+  if (dropped.length > 0 && !acceptsEmpty)
+    throw notPromoted(
+      `${droppedDatabasesText(topology, dropped)}. Bring a lost node back, or add --accept-empty to go on without those keys`,
+    );
+}
+
+/** The atomic databases of which no survivor has a copy, since it has dropped its outdated one (docs/reference/memory.md#catching-up-when-full). */
+export function droppedDatabasesOf({ topology, survivors, reports, stranded }: LossSurvey): number[] {
+  const kept = survivors.flatMap(({ number }) => reports.get(number) ?? []);
+  return databasesIn(topology, stranded).filter(
+    (database) =>
+      kept.some(({ lag }) => lag?.dropped?.includes(database)) &&
+      !kept.some(({ atomicDatabases }) => atomicDatabases?.some((one) => one.database === database)),
+  );
+}
+
+export function droppedDatabasesText(topology: ClusterTopology, dropped: readonly number[]): string {
+  const names = dropped.map((database) => nameOfDatabase(topology, database)).join(', ');
+  return `no copy of database ${names} is left: a node that stays has dropped its outdated one for lack of memory, and has not fetched the current one`;
 }
 
 export function notPromoted(message: string): CliError {

@@ -79,7 +79,8 @@ export class StalePages {
 
   /**
    * Every quorum has a replica with a higher ballot than this node's, if a majority has one on disk. Then no round or read would
-   * ever choose this node's state, so it keeps only its promise.
+   * ever choose this node's state, so it keeps only a promise. That covers their ballots, since an earlier round may have asked them
+   * before they had those.
    */
   #dropOutdatedRoot(hash: number, done: () => void): void {
     const { self, store, sets, telemetry, isProposing } = this.#options;
@@ -101,7 +102,8 @@ export class StalePages {
       const ahead = answers.flat().filter(({ accepted }) => compareBallots(accepted, highest) > 0);
       const { coordinates, majority, nextMask } = sets.ofHash(hash);
       const isOutdated = sets.epoch === epoch && coordinates && nextMask === 0 && ahead.length >= majority;
-      if (isOutdated && own.hasRoot === true && !isProposing(hash) && store.forgetRoot(hash, key, own)) {
+      const [promised] = [own.promised, ...ahead.map(({ accepted }) => accepted)].sort(compareBallots).slice(-1);
+      if (isOutdated && own.hasRoot === true && !isProposing(hash) && store.forgetRoot(hash, key, own, promised)) {
         this.#forgotten.value++;
         const message = 'there is no room for two copies, so this node has none until it has fetched the current one';
         telemetry.log('warn', 'outdated-copy-dropped', { database: databaseAt(viewOf(key), 0, key.length), message });

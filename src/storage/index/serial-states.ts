@@ -1,4 +1,5 @@
 import {
+  type Ballot,
   compareBallots,
   encodeSerialState,
   FRESH_SERIAL_STATE,
@@ -155,10 +156,16 @@ export class SerialStates {
     return this.#append(kind, counter, node, hash, key, 0, key.length, body.bytes, 0, length, 0);
   }
 
-  /** Appends a state with only the promise of `held`. The caller must know that no quorum would choose what that has accepted. */
-  appendBarePromise(hash: number, key: Uint8Array, held: SerialState): void {
-    const bare = { ...FRESH_SERIAL_STATE, promised: held.promised };
+  /** Replaces a key's state by a bare promise. The caller must know that no round in that ballot or a later one would choose the state. */
+  dropState(hash: number, key: Uint8Array, promised: Ballot): void {
+    const bare = { ...FRESH_SERIAL_STATE, promised, forgotten: 1 };
     this.appendState(Namespace.key, hash, key, bare, bare);
+  }
+
+  /** Whether nothing has been accepted since `dropState`. No other bare promise has forgotten operations. */
+  isDropped(hash: number, key: Uint8Array): boolean {
+    const { accepted, forgotten } = this.peek(Namespace.key, hash, viewOf(key), 0, key.length);
+    return accepted.counter === 0 && forgotten !== 0;
   }
 
   /**

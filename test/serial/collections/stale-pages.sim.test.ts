@@ -1,8 +1,10 @@
-import { databaseKeyPrefix } from '@memdb/protocol';
+import { databaseKeyPrefix, Namespace, viewOf } from '@memdb/protocol';
+import { rootKeyOf } from '../../../src/model/root-keys.js';
 import { acceptedCounterOf } from '../../../src/serial/collections/large-roots.js';
 import type { Store } from '../../../src/storage/store.js';
 import type { BackupStage } from '../../backup/backup-stage.js';
 import { staged } from '../../client/support/staged.js';
+import { promote } from '../../harness/simulator/actors/disasters.js';
 
 const MEMORY_BYTES = 6 * 2 ** 20;
 const KEYS = 380;
@@ -51,4 +53,27 @@ staged('it keeps its copy while no majority is known to have a newer one', OPTIO
   await stage.pause(20_000);
   t.is(metricOf(stage, 'outdated_copies_dropped_total'), 0);
   t.true(await hasAllValues(stage));
+});
+
+staged('a replica that has dropped its copy is promoted only with --accept-empty', OPTIONS, async (t, stage) => {
+  const { cluster, ports } = stage;
+  await leaveBehind(stage);
+  cluster.start(['n3']);
+  while (metricOf(stage, 'outdated_copies_dropped_total') !== 1) await stage.pause(10);
+  const [other, own] = ['n1', 'n3'].map((name) => {
+    const store = cluster.node(name).store as Store;
+    const { key, hash } = rootKeyOf(16, store.hashSeed);
+    return store.serial.read(Namespace.key, hash, viewOf(key), 0, key.length);
+  });
+  t.deepEqual(own.promised, other.accepted, 'an earlier round would build on a state without the copy');
+  await stage.pause(50);
+  for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
+  cluster.start(['n3']);
+  await stage.pause(5000);
+  const refused = await promote(cluster, ports);
+  t.regex(refused.text, /no copy of database 16 is left.*--accept-empty/);
+  t.deepEqual([refused.code, cluster.topology?.promotion], [1, undefined]);
+  t.like(await promote(cluster, ports, '--accept-empty'), { code: 0 });
+  await stage.db.database(16).set('k1', 'anew', PATIENT);
+  t.is(await stage.db.database(16).get('k0', PATIENT), undefined);
 });

@@ -317,6 +317,16 @@ export class SimCluster {
     this.#wiped.add(name);
   }
 
+  /** Ends all nodes and empties their disks. The founders then form a new cluster. */
+  startAnew(founders: readonly string[]): void {
+    for (const name of this.#nodes.keys()) {
+      if (this.world.isRunning(name)) this.crash(name);
+      this.world.disk(name).wipe();
+    }
+    this.#nodes.clear();
+    this.start(founders);
+  }
+
   crash(name: string, options?: SimCrashOptions): void {
     this.#keyChanges?.check(name);
     this.#options.onEnd?.(name, this.node(name));
