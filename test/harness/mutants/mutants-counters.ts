@@ -25,7 +25,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'passed-window-admits',
     why: 'A bounded add whose window has just ended is reported as added.',
-    workload: 'limiters',
+    workload: 'recipes',
     file: 'dist/src/serial/counter-add.js',
     find: '(!counts || result.number',
     replace: '(result.number',
@@ -33,7 +33,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'subtraction-frees-nothing',
     why: 'A bounded add looks only at the serial adds.',
-    workload: 'limiters',
+    workload: 'recipes',
     file: 'dist/src/serial/counter-add.js',
     find: 'sums.plainParts.size !== 0',
     replace: 'false',
@@ -41,7 +41,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'seal-ends-lasting-adds',
     why: 'The seal of a counter also ends the entries that never expire.',
-    workload: 'limiters',
+    workload: 'recipes',
     file: 'dist/src/model/counter-entry.js',
     find: 'counter < sealCounter && expiresAtMs !== 0 &&',
     replace: 'counter < sealCounter &&',

@@ -88,7 +88,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'full-application-has-no-index',
     why: 'An index needs room within the limit of its application.',
-    workload: 'limiters',
+    workload: 'recipes',
     file: 'dist/src/serial/collections/index-room.js',
     find: 'return this.#roomBytes;',
     replace: 'return ownerOf() ? this.#applications.bytesLeftTo(ownerOf()) : this.#roomBytes;',
@@ -96,7 +96,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'repair-trusts-lost-deletions',
     why: 'Keys that are opened anew inherit a tree without the names that a lost round had deleted.',
-    workload: 'atomic-reads',
+    workload: 'kept-indexes',
     file: 'dist/src/collections/buckets/order-repair.js',
     find: 'changes?.deletions ?? []',
     replace: '[]',
@@ -104,7 +104,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'repair-skips-appended-pages',
     why: 'An inherited tree lacks the names that a checkpoint has appended to a bucket that it knew.',
-    workload: 'atomic-reads',
+    workload: 'kept-indexes',
     file: 'dist/src/collections/buckets/order-repair.js',
     find: 'first.length / PAGE_NAME_BYTES : 0',
     replace: 'first.length : 0',

@@ -31,6 +31,14 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'dropped-copy-is-promoted',
+    why: 'A replica that has dropped its copy of a database is promoted without a refusal.',
+    workload: 'full-memory',
+    file: 'dist/src/storage/index/serial-states.js',
+    find: 'promised, forgotten: 1',
+    replace: 'promised',
+  },
+  {
     name: 'start-counted-before-the-lock',
     why: 'A second process on a data directory changes it before it is refused.',
     workload: 'upgrades-upgrade1',

@@ -19,6 +19,7 @@ import { simulateHandOvers } from './simulate-hand-overs.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateInspection } from './simulate-inspection.js';
 import { simulateJoins } from './simulate-joins.js';
+import { simulateKeptIndexes } from './simulate-kept-indexes.js';
 import { simulateKeyRotations } from './simulate-key-rotations.js';
 import { simulateLateCopies } from './simulate-late-copies.js';
 import { simulateLateWrites } from './simulate-late-writes.js';
@@ -32,6 +33,7 @@ import { simulatePipelines } from './simulate-pipelines.js';
 import { simulatePromotions } from './simulate-promotions.js';
 import { simulateQuestions } from './simulate-questions.js';
 import { simulateRanges } from './simulate-ranges.js';
+import { simulateRecipes } from './simulate-recipes.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateRestarts } from './simulate-restarts.js';
@@ -91,6 +93,8 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['restarts', simulateRestarts],
   ['full-disks', simulateFullDisks],
   ['full-memory', simulateFullMemory],
+  ['recipes', simulateRecipes],
+  ['kept-indexes', simulateKeptIndexes],
   ['rights', simulateRights],
   ['ranges', simulateRanges],
   ['follow', simulateFollow],

@@ -1,4 +1,4 @@
-import type { Client } from '@memdb/client';
+import type { Client, CreateClientOptions } from '@memdb/client';
 import { applicationBytesWithin, dataBytesWithin } from '../../../../src/model/planned-shares.js';
 import { Applications } from '../../../../src/provisioning/applications.js';
 import { type SnapshotSession, SnapshotSessions } from '../../../../src/storage/snapshot-sessions.js';
@@ -6,6 +6,7 @@ import type { Store } from '../../../../src/storage/store.js';
 import { crowdingApplications } from '../../../provisioning/staged-applications.js';
 import { operatorOptions } from '../actors/client/application-access.js';
 import { libraryClient } from '../actors/connections.js';
+import { promote, restoreIntoNewCluster } from '../actors/disasters.js';
 import { tenancyOf } from '../actors/tenancy.js';
 import { resultOrError } from './client-run.js';
 import { RedisRun } from './redis-run.js';
@@ -15,17 +16,19 @@ const [KIB, MIB] = [2 ** 10, 2 ** 20];
 const MEMORY_BYTES = 12 * MIB;
 /** What a machine allows beyond the limit, and the few segments that lie in its constant part. */
 const PEAK_BYTES_MAX = 1.1 * MEMORY_BYTES + MIB;
-const WRITERS = 24;
+const [WRITERS, INCIDENTS_PER_RUN] = [24, 2];
 const PATIENT = { timeoutMs: 20_000 };
 const STORES = ['plain', 'main', 'redis'] as const;
-const INCIDENTS = ['backup', 'outage', 'reload', 'counters', 'join'] as const;
+const INCIDENTS = ['backup', 'outage', 'reload', 'counters', 'join', 'restore'] as const;
+const FOUNDERS = ['n1', 'n2', 'n3'];
 
 /**
  * Three nodes hold as much as is said to fit, as plain keys or in one store of an application. Writers overwrite it as fast as they
- * can, amid a slow backup, a long outage, a join, or a changed limit. No write may fail or be lost, and no node may outgrow its machine.
+ * can, amid a slow backup, a long outage, a join, a changed limit, a restore or a promotion. No write may fail or be lost, and no node
+ * may outgrow its machine.
  */
 export function simulateFullMemory(options: SimulateOptions): Promise<RunReport> {
-  return new Run(options.seed, { memoryBytesMax: MEMORY_BYTES }).play(options, 'full-memory', 2);
+  return new Run(options.seed, { memoryBytesMax: MEMORY_BYTES }).play(options, 'full-memory', INCIDENTS_PER_RUN);
 }
 
 class Run extends RedisRun {
@@ -36,6 +39,7 @@ class Run extends RedisRun {
   readonly #options = this.random.chance(0.3) ? { ...PATIENT, ttlMs: 3_600_000 } : PATIENT;
   /** By key: the number of its last write. */
   readonly #versions: number[] = [];
+  #tenancy: Partial<CreateClientOptions> = {};
   #db!: Client;
   #store!: Pick<Client, 'set' | 'get'>;
   #written = 0;
@@ -57,16 +61,16 @@ class Run extends RedisRun {
     const { cluster, ports } = this;
     const bytes = this.#kind === 'plain' ? dataBytesWithin(MEMORY_BYTES) : applicationBytesWithin(MEMORY_BYTES);
     this.begin(this.#kind, `${this.#valueBytes} bytes, ${JSON.stringify(this.#options)}`);
-    if (this.#kind === 'plain') this.#db = libraryClient(cluster, ports, {});
-    else {
+    if (this.#kind !== 'plain') {
       const [made] = crowdingApplications(cluster.topology as NonNullable<typeof cluster.topology>, 1, 0);
       const application = { ...made, limitBytes: bytes };
-      const { registry } = new Applications(operatorOptions(cluster, ports, 60_000));
-      await this.settle(registry.change(application.name, () => application));
+      const options = operatorOptions(cluster, ports, 60_000);
+      await this.settle(new Applications(options).registry.change(application.name, () => application));
+      await this.settle(options.client.close());
       const { key, prefix: keyPrefix } = tenancyOf(application);
-      this.#db = libraryClient(cluster, ports, { key, keyPrefix });
+      this.#tenancy = { key, keyPrefix };
     }
-    this.#store = this.#kind === 'redis' ? (this.#db.atomic() as unknown as Client) : this.#db;
+    this.#connect();
     const keys = Math.floor((0.97 * bytes) / (this.#valueBytes + 80));
     await this.#inParallel(async (writer) => {
       for (let key = writer; key < keys && this.broken.length === 0; key += WRITERS) await this.#write(key);
@@ -74,15 +78,23 @@ class Run extends RedisRun {
     await this.#overwrite(0.5);
   }
 
-  protected async incident(): Promise<void> {
+  #connect(): void {
+    this.#db = libraryClient(this.cluster, this.ports, this.#tenancy);
+    this.#store = this.#kind === 'redis' ? (this.#db.atomic() as unknown as Client) : this.#db;
+  }
+
+  protected async incident(count: number): Promise<void> {
     const { cluster, random } = this;
-    const kind = random.pick(INCIDENTS);
+    const mayPromote = count === INCIDENTS_PER_RUN - 1 && this.#running.length === FOUNDERS.length;
+    const kind = mayPromote && random.chance(0.4) ? 'promotion' : random.pick(INCIDENTS);
     const { name } = random.pick(this.#running);
     this.begin(kind, name);
     if (kind === 'backup') await this.#overwriteDuring(this.#backUp(name));
     else if (kind === 'outage') await this.#outage(name);
     else if (kind === 'join') await this.#overwriteDuring(this.#join());
     else if (kind === 'reload') await this.#changeLimit();
+    else if (kind === 'restore') await this.#restore();
+    else if (kind === 'promotion') await this.#promote(name);
     else await this.#addToCounters();
     await this.pass(3000);
     for (const { name, store } of this.#running)
@@ -108,14 +120,37 @@ class Run extends RedisRun {
     sessions.close(session.id);
   }
 
-  /** The node misses nearly all current values. Afterwards another one dies, so that its copy is needed. */
-  async #outage(name: string): Promise<void> {
-    const { cluster, random } = this;
+  /** The node misses nearly all current values, and then starts. */
+  async #leaveBehind(name: string): Promise<void> {
     await this.pass(1000);
-    cluster.crash(name, { powerLoss: random.chance(0.5) });
+    this.cluster.crash(name, { powerLoss: this.random.chance(0.5) });
     await this.pass(3000);
     await this.#overwrite(1);
-    cluster.start([name]);
+    this.cluster.start([name]);
+  }
+
+  /** Lets a returning node drop its outdated copy, if it will, and a little of the current one arrive. */
+  async #awaitDrop(name: string): Promise<void> {
+    const hasDropped = (): boolean => this.cluster.ports(name).telemetry.metric('outdated_copies_dropped_total') === 1;
+    for (let waits = 0; waits < 600 && !hasDropped(); waits++) await this.pass(5);
+    if (hasDropped()) this.begin('dropped-copy', name);
+    await this.pass(this.random.between(0, 20));
+  }
+
+  #restart(name: string): void {
+    this.begin('restart', name);
+    this.cluster.crash(name, { powerLoss: this.random.chance(0.5) });
+    this.cluster.start([name]);
+  }
+
+  /** Afterwards another node dies, so that the copy of this one is needed. */
+  async #outage(name: string): Promise<void> {
+    const { cluster, random } = this;
+    await this.#leaveBehind(name);
+    if (random.chance(0.4)) {
+      await this.#awaitDrop(name);
+      this.#restart(name);
+    }
     await this.#overwriteDuring(this.#sleep(random.between(100, 1000)), 1);
     cluster.awaitReady();
     await this.pass(6000);
@@ -125,6 +160,46 @@ class Run extends RedisRun {
     await this.#readBack();
     cluster.start([other]);
     cluster.awaitReady();
+  }
+
+  async #restore(): Promise<void> {
+    await this.settle(this.#db.close());
+    await restoreIntoNewCluster(this.cluster, this.ports, FOUNDERS);
+    this.#connect();
+    await this.#overwrite(0.3);
+  }
+
+  /** A survivor that is in step loses nothing. One that has just returned has every key, or the command refuses. */
+  async #promote(name: string): Promise<void> {
+    const { cluster, random } = this;
+    const others = FOUNDERS.filter((one) => one !== name);
+    const isBehind = random.chance(0.6);
+    if (isBehind) await this.#leaveBehind(name);
+    await (isBehind ? this.#awaitDrop(name) : this.pass(3000));
+    for (const other of others) cluster.crash(other);
+    if (random.chance(0.5)) this.#restart(name);
+    await this.pass(5000);
+    const { code, text } = await this.settle(promote(cluster, this.ports));
+    this.note(text);
+    if (isBehind && text.includes('has dropped its outdated one')) {
+      this.begin('promotion-refused');
+      cluster.start(others);
+      cluster.awaitReady();
+      return;
+    }
+    if (code !== 0) throw new Error(`the promotion has failed: ${text}`);
+    if (isBehind) await this.#adoptStoredVersions();
+    await this.#overwrite(0.3);
+  }
+
+  #adoptStoredVersions(): Promise<void> {
+    return this.#inParallel(async (writer) => {
+      for (let key = writer; key < this.#versions.length && this.broken.length === 0; key += WRITERS) {
+        const version = Number.parseInt((await this.#store.get(`k${key}`, PATIENT)) ?? '', 10);
+        if (version <= this.#versions[key]) this.#versions[key] = version;
+        else this.fail(`k${key} has no value that it ever had`);
+      }
+    });
   }
 
   async #join(): Promise<void> {

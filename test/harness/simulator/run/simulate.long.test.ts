@@ -25,6 +25,8 @@ for (const workload of [
   'smallest-settings',
   'storage-settings',
   'full-memory',
+  'recipes',
+  'kept-indexes',
   'transactions-inside',
   'checkouts-inside',
   'locks-outside',

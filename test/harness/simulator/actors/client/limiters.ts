@@ -7,11 +7,9 @@ import type { SimPorts } from '../../world/sim-world.js';
 import { Incidents } from '../collections/incidents.js';
 import { applicationClient, operatorOptions } from './application-access.js';
 import { Program } from './program.js';
-import { Recipes } from './recipes.js';
+import { RECIPES_APPLICATION, Recipes } from './recipes.js';
 
 const [SLOTS, CALLS_MAX] = [4, 40];
-const APPLICATION = { name: 'shop2', memory: 64 * 1024, databases: 1 };
-const [FILLERS, FILLER] = [24, 'f'.repeat(4000)];
 
 interface Limiter {
   readonly ledger: LimitLedger;
@@ -27,7 +25,6 @@ export class Limiters extends Incidents {
   readonly #inUse: Limiter[] = [];
   #tenant: Client | undefined;
   #recipes: Recipes | undefined;
-  #isFull = false;
   readonly #counts = { adds_admitted: 0, adds_refused: 0, adds_admitted_at_limit: 0 };
 
   constructor(context: WorkloadContext) {
@@ -48,8 +45,8 @@ export class Limiters extends Incidents {
       error instanceof MemDbError || error instanceof CliError ? undefined : Promise.reject(error);
     for (let attempts = 0; attempts < 10 && this.#tenant === undefined; attempts++) {
       const access =
-        (await operator.create(APPLICATION.name, APPLICATION).catch(ignore)) ??
-        (await operator.show(APPLICATION.name).catch(ignore));
+        (await operator.create(RECIPES_APPLICATION.name, RECIPES_APPLICATION).catch(ignore)) ??
+        (await operator.show(RECIPES_APPLICATION.name).catch(ignore));
       this.#tenant =
         access && applicationClient(cluster, this.#ports, access, { timeoutMs: 1500, connectTimeoutMs: 600_000 });
       await this.pause(200);
@@ -65,7 +62,6 @@ export class Limiters extends Incidents {
     if (limiter.ledger.calls.length < 4 && random.chance(0.5)) random.pick(this.#programs).loseReplies();
     await Promise.all([
       ...Array.from({ length: random.pick([1, 1, 1, 4]) }, () => this.#tryAdd(limiter)),
-      random.chance(0.3) && this.#fill(),
       this.#recipes?.stage(),
     ]);
   }
@@ -80,15 +76,6 @@ export class Limiters extends Incidents {
       this.#all.push(this.#inUse[slot]);
     }
     return this.#inUse[slot];
-  }
-
-  /** Keeps the application full, and now and then makes room for new counters. */
-  async #fill(): Promise<void> {
-    const key = `k${this.random.below(FILLERS)}`;
-    const isWrite = this.random.chance(0.8);
-    const call = isWrite ? this.#tenant?.set(key, FILLER) : this.#tenant?.delete(key);
-    const error = await call?.catch((thrown: MemDbError) => thrown);
-    this.#isFull = isWrite && error?.code === 'memory-full';
   }
 
   async #tryAdd({ ledger, clients }: Limiter): Promise<void> {
@@ -106,12 +93,12 @@ export class Limiters extends Incidents {
     }
     Object.assign(call, { result, endedAtMs: world.nowMs });
     this.#counts[result.added ? 'adds_admitted' : 'adds_refused']++;
-    if (result.added && this.#isFull && clients[0] === this.#tenant) this.#counts.adds_admitted_at_limit++;
+    if (result.added && this.#recipes?.isFull && clients[0] === this.#tenant) this.#counts.adds_admitted_at_limit++;
   }
 
   async judge(): Promise<void> {
     const { world, broken } = this.context;
-    await this.#recipes?.judge();
+    await this.#recipes?.judge('all');
     await Promise.all(
       this.#all.map(async ({ ledger, clients }) => {
         for (const problem of ledger.problems()) broken.add(problem, ledger.name);
