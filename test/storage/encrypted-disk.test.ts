@@ -56,11 +56,11 @@ function decryptAsDescribed(file: string): Buffer {
 
 test('an appended segment is decrypted with node:crypto and the description of the format alone', async (t) => {
   const { disk, open, storedAs } = encryptedDisk(t);
-  const [random, expected] = [new SimRandom(1), Buffer.alloc(2 ** 17)];
+  const [random, expected] = [new SimRandom(1), Buffer.alloc(2 ** 19)];
   await finished((done) => disk.preallocate(segmentPath(1), expected.length, done));
   let file = disk.open(segmentPath(1));
-  for (let end = 0; end < 100_000; ) {
-    const length = 4 * random.pick([1, 6, 15, 300, 5000]);
+  for (let end = 0; end < 400_000; ) {
+    const length = end === 0 ? 300_004 : 4 * random.pick([1, 6, 15, 300, 5000]);
     expected.fill('canary ', end, end + length);
     file.write(expected, end, length + 12, end);
     end += length;

@@ -4,6 +4,9 @@ import type { DiskError, DiskFile } from '../../ports/disk.js';
 /** An append begins where the end marker of the one before it does, which is in one of the last two blocks. */
 const TAIL_BYTES: number = 2 * CIPHER_BLOCK_BYTES;
 
+/** Most writes are encrypted here, since a buffer for each would cost more than the cipher. */
+const scratch = new Uint8Array(256 * 1024);
+
 /** An open file that is encrypted on disk. It is for appends: a write fills the rest of its last block with zeros. */
 export class EncryptedFile implements DiskFile {
   readonly path: string;
@@ -40,13 +43,14 @@ export class EncryptedFile implements DiskFile {
   write(source: Uint8Array, offset: number, length: number, position: number): void {
     const from = blockStart(position);
     const kept = position - from;
-    const blocks = Buffer.allocUnsafe(blockEnd(position + length) - from);
+    const bytes = blockEnd(position + length) - from;
+    const blocks = bytes <= scratch.length ? scratch.subarray(0, bytes) : new Uint8Array(bytes);
     const inTail = from - this.#tailPosition;
     if (inTail >= 0 && inTail < this.#tail.length) blocks.set(this.#tail.subarray(inTail, inTail + kept));
     else blocks.fill(0, this.read(blocks, 0, kept, from), kept);
     blocks.set(source.subarray(offset, offset + length), kept);
     blocks.fill(0, kept + length);
-    const tail = new Uint8Array(blocks.subarray(-TAIL_BYTES));
+    const tail = blocks.slice(-TAIL_BYTES);
     encrypt(this.#key, blocks, from);
     this.#file.write(blocks, 0, blocks.length, from);
     this.#tail = tail;
