@@ -53,6 +53,7 @@ async function startManager(t: ExecutionContext, cluster: RealCluster, environme
     environment,
   });
   await program.logged('listening');
+  await eventually(async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok);
   return { program, url: `http://127.0.0.1:${port}`, grpcUrl: `http://127.0.0.1:${port + 1}` };
 }
 
@@ -128,9 +129,8 @@ test('three nodes turn encryption on, rotate the key and turn it off under load,
     body: JSON.stringify({ clientKey: shop.clientUrl.slice('memdb://'.length, shop.clientUrl.indexOf('@')) }),
   });
   const headers = { Authorization: `Bearer ${((await login.json()) as { token: string }).token}` };
-  t.true(
-    (await fetch(`${manager.url}/v1/kv/shop:${name('http')}`, { method: 'PUT', headers, body: value('http') })).ok,
-  );
+  const put = await fetch(`${manager.url}/v1/kv/shop:${name('http')}`, { method: 'PUT', headers, body: value('http') });
+  t.true(put.ok, await put.text());
   const keyValue = createClient(KeyValue, createGrpcTransport({ baseUrl: manager.grpcUrl }));
   await keyValue.set({ key: Buffer.from(`shop:${name('grpc')}`), value: Buffer.from(value('grpc')) }, { headers });
 
