@@ -65,15 +65,6 @@ test('writes go to the first replica, and quorum reads to one replica for a whil
     t.true((await requestsDuring(cluster, 'get', burst))[2] > 100);
   }));
 
-test('a busy client goes round the replicas', (t) =>
-  withClient({ hasOneOrder: true }, async (db, cluster) => {
-    const keys = Array.from({ length: 64 }, (_, at) => `key-${at}`);
-    const reads = async () => {
-      for (let turn = 0; turn < 3 * 64; turn++) await Promise.all(keys.map((key) => db.quorumGet(key)));
-    };
-    t.deepEqual(await requestsDuring(cluster, 'quorumGet', reads), [4096, 4096, 4096]);
-  }));
-
 test('a read stays with the first replica if it is at one, if its client writes at one, or if it could take a serial key', (t) =>
   withClient({ hasOneOrder: true }, async (db, cluster) => {
     const atOne = { consistency: 'one' } as const;

@@ -11,7 +11,7 @@ const TURN_READS_MAX = 128;
  * The next turns keep to that replica, since answers from several would split the callers into ever smaller batches. After so many
  * reads a turn begins with the next one, so that a few busy clients do not stay on one node.
  */
-const RUN_READS_MAX = 4096;
+const RUN_READS_MAX = 65_536;
 
 /**
  * Shares a client's quorum reads of keys among the replicas of its nearest zone, so that the first replica does not answer them all
