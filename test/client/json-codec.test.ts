@@ -79,24 +79,17 @@ test('an update of a schema that renames fields works with either names, or is r
   const stored = { first_name: 'A', nick_name: 'a', visits: 1, plan: 'paid' };
   const check = async (change: (value: z.output<typeof schema>) => unknown, expected: object) =>
     t.deepEqual(JSON.parse(await updated(schema, stored, change)), expected);
-  const copies = { first: 'A', nick: 'a' };
-  await check((user) => ({ ...user, visits: 2 }), { ...stored, ...copies, visits: 2 });
-  for (const before of [stored, { ...stored, ...copies }]) {
-    const renamed = await updated(schema, before, ({ first, nick }) => ({
-      first_name: `${first}B`,
-      nick_name: nick,
-      visits: 1,
-    }));
-    t.deepEqual(JSON.parse(renamed), { ...stored, ...copies, first_name: 'AB', first: 'AB' });
-    for (const name of ['first', 'first_name']) {
-      const shortened = await updated(schema, before, ({ first }) => ({ [name]: first, visits: 1 }));
-      t.deepEqual(JSON.parse(shortened), { first_name: 'A', first: 'A', visits: 1, plan: 'paid' });
-    }
-    await t.throwsAsync(
-      updated(schema, before, (user) => ({ ...user, first: 'B' })),
-      REFUSED,
-    );
-  }
+  await check((user) => ({ ...user, visits: 2 }), { ...stored, visits: 2 });
+  await check(({ first, nick }) => ({ first_name: `${first}B`, nick_name: nick, visits: 1 }), {
+    ...stored,
+    first_name: 'AB',
+  });
+  await check(({ first }) => ({ first_name: first, visits: 1 }), { first_name: 'A', visits: 1, plan: 'paid' });
+  await check(({ first }) => ({ first, visits: 1 }), { first_name: 'A', visits: 1, plan: 'paid' });
+  await t.throwsAsync(
+    updated(schema, stored, (user) => ({ ...user, first: 'B' })),
+    REFUSED,
+  );
 });
 
 test('a field that the function removes does not come back from its former name', async (t) => {
@@ -114,12 +107,10 @@ test('a field that the function removes does not come back from its former name'
 test('a computed field follows an update, and a stored one that would read differently refuses it', async (t) => {
   const line = z.object({ price: z.number(), count: z.int() });
   const totalled = line.transform((one) => ({ ...one, total: one.price * one.count }));
+  t.is(await updated(totalled, { price: 2, count: 1 }, (one) => ({ ...one, count: 3 })), '{"price":2,"count":3}');
+  const loose = line.loose().transform((one) => ({ ...one, total: one.price * one.count }));
   t.is(
-    await updated(totalled, { price: 2, count: 1 }, (one) => ({ ...one, count: 3 })),
-    '{"price":2,"count":3,"total":6}',
-  );
-  t.is(
-    await updated(totalled, { price: 2, count: 1, total: 2 }, (one) => ({ ...one, count: 3 })),
+    await updated(loose, { price: 2, count: 1, total: 2 }, (one) => ({ ...one, count: 3 })),
     '{"price":2,"count":3,"total":6}',
   );
   t.is(
@@ -271,7 +262,7 @@ test('an array that its schema sorts can be updated, and one that it filters can
   );
 });
 
-test('set stores the input, and each field that the schema adds and then reads the same', (t) => {
+test('set stores the input and the defaults that the schema takes, and nothing that it computes', (t) => {
   const warnings: string[] = [];
   const stored = <Input>(schema: StandardSchema<Input, unknown>, value: Input) =>
     new JsonCodec(schema, { warn: (message) => warnings.push(message) }).encode(value);
@@ -285,7 +276,12 @@ test('set stores the input, and each field that the schema adds and then reads t
       z.object({ a: z.int() }).transform(({ a }) => ({ b: a })),
       { a: 1 },
     ),
-    '{"a":1,"b":1}',
+    '{"a":1}',
+  );
+  const secret = z.object({ code: z.string(), n: z.int().default(1) });
+  t.is(
+    stored(z.array(secret.transform((one) => ({ ...one, plain: atob(one.code) }))), [{ code: 'YQ==' }]),
+    '[{"code":"YQ==","n":1}]',
   );
   t.is(stored(z.object({ at: at.pipe(cents) }), {}), '{}');
   const trimmed = z.preprocess((text?: string) => text?.trim(), z.string().default('x'));
@@ -345,6 +341,13 @@ test('a field that the schema computes anew at each read keeps no default from b
 test('a changed field that the schema normalizes is stored as given', async (t) => {
   const schema = z.object({ role: z.string().toLowerCase().default('user') });
   t.is(await updated(schema, { role: 'admin' }, () => ({ role: 'USER' })), '{"role":"USER"}');
+  const note = z.object({ note: z.string().trim().default(''), tags: z.array(z.string().trim()).default(['']) });
+  const migrating = z.preprocess((old) => structuredClone(old), note);
+  for (const turningBack of [note, migrating, note.readonly()])
+    for (const before of [{}, { note: '', tags: [''] }]) {
+      const text = await updated(turningBack, before, () => ({ note: ' ', tags: [' '] }));
+      t.is(text, '{"note":" ","tags":[" "]}', 'also if it becomes the default again');
+    }
 });
 
 test('a Date under z.date() is refused with the way out, and issues of null are none', async (t) => {

@@ -93,7 +93,7 @@ export class JsonCodec<Output, Input> {
     }
     const text = merge?.merge(shapeOf(next)) ?? exactJson(next, true);
     const supplied = merge?.supplied ?? [];
-    const read = supplied.length === 0 ? undefined : yield* this.#tryRead(text);
+    const read = supplied.length === 0 ? undefined : yield* this.#tryRead(JSON.parse(text));
     // A field that had a default may be required now, as in another member of a union.
     const draft = read
       ? new JsonDraft(text, read, this.#tryRead)
@@ -122,12 +122,12 @@ export class JsonCodec<Output, Input> {
     throw new MemDbError(code, message, { cause: validation.issues });
   }
 
-  readonly #tryRead: TryRead = (text, mayWait = true) => this.#trial(text, mayWait);
+  readonly #tryRead: TryRead = (parsed, mayWait = true) => this.#trial(parsed, mayWait);
 
   /** A schema may refuse a trial by throwing. */
-  *#trial(text: string, mayWait: boolean): Steps<Shape | undefined> {
+  *#trial(parsed: unknown, mayWait: boolean): Steps<Shape | undefined> {
     try {
-      const begun = this.#validate(JSON.parse(text));
+      const begun = this.#validate(parsed);
       if ('then' in begun && !mayWait) return void begun.then(undefined, () => {});
       const validation = yield* settled(begun);
       return validation.issues ? undefined : shapeOf(validation.value);

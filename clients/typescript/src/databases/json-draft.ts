@@ -1,6 +1,6 @@
 import { isDate } from 'node:util/types';
 import { MemDbError } from '@memdb/protocol';
-import { type Change, type JsonMerge, jsonOf, updateRefusal } from './json-merge.js';
+import { type JsonMerge, jsonOf, updateRefusal } from './json-merge.js';
 import {
   columnsOf,
   differences,
@@ -14,12 +14,13 @@ import {
   shapeOfJson,
 } from './json-shape.js';
 import { edited } from './json-text.js';
+import { UsedFields } from './json-use.js';
 
 /** A computation that waits only for the promises that it yields, and is resumed with their results. */
 export type Steps<Result> = Generator<Promise<unknown>, Result, unknown>;
 
-/** What a read of this JSON returns; undefined if the schema refuses it or, unless it `mayWait`, returns a promise. */
-export type TryRead = (text: string, mayWait?: boolean) => Steps<Shape | undefined>;
+/** What a read of this parsed JSON returns; undefined if the schema refuses it or, unless it `mayWait`, returns a promise. */
+export type TryRead = (parsed: unknown, mayWait?: boolean) => Steps<Shape | undefined>;
 
 type Column = readonly Pick<Part, 'path'>[];
 
@@ -38,15 +39,15 @@ export class JsonDraft {
   unsteady: Path | undefined = undefined;
   /** Whether the schema has accepted the value at once. A trial then waits for no promise, which is how zod reports a throw. */
   isSynchronous = false;
-  readonly #tryRead: TryRead;
+  readonly #tryRead: (text: string, used?: UsedFields) => Steps<Shape | undefined>;
 
   constructor(text: string, read: Shape, tryRead: TryRead) {
     this.text = text;
     this.read = read;
-    this.#tryRead = (trial) => tryRead(trial, !this.isSynchronous);
+    this.#tryRead = (trial, used) => tryRead(used ? used.parse(trial) : JSON.parse(trial), !this.isSynchronous);
   }
 
-  /** Stores each field that the schema has added, since nothing tells a default from what it computes, or a time from a constant. */
+  /** Stores each field that the schema has added and takes from the JSON. Constant ones too, since nothing tells them from a time. */
   *storeDefaults(): Steps<void> {
     let unstored: Part[] = [];
     for (const column of yield* this.#store(this.#absentFields()))
@@ -78,9 +79,9 @@ export class JsonDraft {
       yield* this.#dropRenamed(suspects, unchanged);
     }
     for (const column of columnsOf(changed.filter((part) => !hasPart(this.read, part))))
-      if (!(yield* this.#hasEffect(column)))
+      if (!(yield* this.#isUsed(column)))
         throw updateRefusal(
-          `the function has changed ${nameOfColumn(column)}, but the schema makes that from other fields, or turns it back`,
+          `the function has changed ${nameOfColumn(column)}, which the schema makes from other fields`,
           'Return those fields, as set takes them.',
         );
     const lost = unchanged
@@ -92,16 +93,10 @@ export class JsonDraft {
       throw updateRefusal(`the default of ${nameOf(this.unsteady)} cannot be stored`, UNSTEADY_ADVICE);
   }
 
-  /** Whether the value would read differently without these changed fields, or with their former JSON. */
-  *#hasEffect(column: readonly Change[]): Steps<boolean> {
-    const former = this.#edited(
-      column,
-      column.map(({ stored }) => stored),
-    );
-    return (
-      (yield* this.#isTaken(column, this.text, this.#without(column))) ||
-      (yield* this.#isTaken(column, this.text, former))
-    );
+  /** Whether the schema takes these fields from the JSON, whatever it then makes of them. */
+  *#isUsed(column: Column): Steps<boolean> {
+    const used = new UsedFields(column);
+    return (yield* this.#tryRead(this.text, used)) === undefined || used.hasSome(column);
   }
 
   /**
@@ -121,7 +116,7 @@ export class JsonDraft {
     return this.read.text === this.text ? [] : extraFields(shapeOfJson(this.text), this.read);
   }
 
-  /** Stores these absent fields. Returns the ones that would not read back. */
+  /** Stores those of these absent fields that the schema uses. Returns the ones that would not read back. */
   *#store(fields: readonly Part[]): Steps<Part[][]> {
     const columns = columnsOf(fields);
     if (columns.length > 1 && (yield* this.#storeColumn(fields))) return [];
@@ -140,11 +135,16 @@ export class JsonDraft {
     const isMisplaced = (part: Pick<Part, 'path'>): boolean =>
       !isExpected(part) && part.path.some((step) => names.has(step));
     for (const forms of storedFormsOf(column)) {
-      const text = this.#edited(column, forms);
-      const read = yield* this.#tryRead(text);
+      const used = new UsedFields(column);
+      const read = yield* this.#tryRead(this.#edited(column, forms), used);
       if (!read || !column.every((part) => hasPart(read, part))) continue;
       if (differences(this.read, read).some(isMisplaced) || (yield* this.#differsSteadily(read, isExpected))) continue;
-      [this.text, this.read] = [text, read];
+      const computed = new Set(columnsOf(column).flatMap((fields) => (used.hasSome(fields) ? [] : fields)));
+      this.text = this.#edited(
+        column,
+        forms.map((form, at) => (computed.has(column[at] as Part) ? undefined : form)),
+      );
+      this.read = read;
       return true;
     }
     return false;

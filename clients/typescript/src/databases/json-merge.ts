@@ -4,9 +4,6 @@ import { elementsOf, fieldsOf, matchElements, type Origin } from './json-origin.
 import { extraFields, nameOf, type Part, type Path, type Shape, shapeOfJson } from './json-shape.js';
 import { exactJson, objectJson } from './json-text.js';
 
-/** What the function has put in the place of a part that it got, and the JSON that was `stored` there. */
-export interface Change extends Part, Pick<Origin, 'stored'> {}
-
 /**
  * Lays the result of an update's function over the stored JSON. A schema has no inverse, so a part that the function has left as it
  * got it keeps its JSON, and so does one that it never saw. A changed part is input for the schema. The lists say what the schema
@@ -16,7 +13,8 @@ export class JsonMerge {
   readonly unchanged: Part[] = [];
   /** The fields among those that the schema had supplied. The merged JSON lacks them. */
   readonly supplied: Part[] = [];
-  readonly changed: Change[] = [];
+  /** What the function has put in the place of a part that it got. */
+  readonly changed: Part[] = [];
   /** The fields that the function got, and has left out. */
   readonly dropped: Pick<Part, 'path'>[] = [];
   /** Stored fields that the function never saw, beside one that it has dropped. The schema may have renamed them. */
@@ -57,8 +55,7 @@ export class JsonMerge {
       return stored;
     }
     const isLeaf = next.fields === undefined && next.items === undefined;
-    if (inPlace?.read !== undefined && (isLeaf || inPlace.stored === undefined))
-      this.changed.push({ ...part, stored: inPlace.stored });
+    if (inPlace?.read !== undefined && (isLeaf || inPlace.stored === undefined)) this.changed.push(part);
     if (next.fields !== undefined) return this.#mergeFields(next.fields, origin, path);
     return next.items === undefined ? jsonOf(part) : this.#mergeElements(next.items, origin, path);
   }

@@ -83,7 +83,7 @@ export class JsonValues<Output, Input = Output> {
    * Replaces the whole value, and stores the schema's defaults with it. Fails with `bad-request` if JSON cannot hold the value exactly,
    * or if it does not match the schema.
    *
-   * It stores each field that the schema adds, also a computed one, after the schema has accepted the value with it. If the schema
+   * A field that the schema computes is stored only if the schema passes unknown fields on, as `z.looseObject` does. If the schema
    * would not accept its own default as JSON, as with `z.date()`, `set` emits a `MemDbWarning`, and `update` fails.
    */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
