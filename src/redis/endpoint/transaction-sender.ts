@@ -11,7 +11,7 @@ import { LeanBuffer } from '../../model/lean-buffer.js';
 import { Span } from '../../model/span.js';
 import { appendBaton, BatonMark, TransactionStatus } from '../../model/transaction-frames.js';
 import type { Turn } from '../../ports/turn.js';
-import type { FailingSession } from '../../requests/replies.js';
+import type { FailingSession, ReplyError } from '../../requests/replies.js';
 import { DATABASE_FULL, ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../../requests/write-errors.js';
 import { SenderHistory } from '../../serial/collections/gathering.js';
 import type { LocalSession, ResultReceiver } from '../../server/local-client.js';
@@ -66,6 +66,11 @@ const FOLLOWING_MS = 2;
 /** A proposer that ends a frame early is short of time, and would get the next ones in vain. For so long none follows another. */
 const CUT_MS = 1000;
 const COMMANDS = new Span();
+const REFUSAL_BY_STATUS: ReadonlyMap<number, ReplyError> = new Map([
+  [TransactionStatus['memory-full'], ERROR_BY_STORE_ADMISSION_RESULT['memory-full']],
+  [TransactionStatus['too-many-keys'], MAX_ENTRIES_REACHED],
+  [TransactionStatus['database-full'], DATABASE_FULL],
+]);
 
 /** The unanswered transactions of one connection in an atomic database. Only the oldest ones are in flight. Hot path. */
 export class TransactionSender implements TransactionSource {
@@ -174,14 +179,8 @@ export class TransactionSender implements TransactionSource {
     if (this.#retry === 'none' && status === TransactionStatus['needs-round']) this.#retry = 'round';
     if (this.#retry !== 'none' || this.#awaitsVoidFrames) return;
     if (status === TransactionStatus.alone) this.#retry = 'alone';
-    else if (status === TransactionStatus['database-full']) this.#failOldest(errorOfRefusal(DATABASE_FULL));
-    else if (status > TransactionStatus.written) {
-      const refusal =
-        status === TransactionStatus['memory-full']
-          ? ERROR_BY_STORE_ADMISSION_RESULT['memory-full']
-          : MAX_ENTRIES_REACHED;
-      this.#failOldest(errorOfRefusal(refusal));
-    } else {
+    else if (status > TransactionStatus.written) this.#failOldest(errorOfStatus(status));
+    else {
       const { receiver, onEnded } = this.#takeOldest();
       onEnded?.(undefined);
       if (typeof receiver === 'number')
@@ -296,4 +295,11 @@ export class TransactionSender implements TransactionSource {
     this.#state = 'free';
     this.#dropAnswered();
   }
+}
+
+export function errorOfStatus(status: number): MemDbError {
+  const refusal = REFUSAL_BY_STATUS.get(status);
+  if (refusal !== undefined) return errorOfRefusal(refusal);
+  const message = `the proposer has answered with status ${status}, which this node does not know; upgrade all nodes`;
+  return new MemDbError('not-supported', message, { outcome: 'unknown' });
 }
