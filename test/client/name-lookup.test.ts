@@ -86,6 +86,8 @@ test('a network that drops the questions for IPv6 addresses still resolves names
   const { names, state } = await machine(t);
   state.zone.set('only-ipv4.example', '10.0.0.4');
   t.deepEqual(await names.addressesOf('only-ipv4.example.'), v4('10.0.0.4'));
+  state.zone.set('only-ipv4.mail.svc.cluster.local', '10.0.0.5');
+  t.deepEqual(await names.addressesOf('only-ipv4.mail'), v4('10.0.0.5'), 'also in a later search domain');
 });
 
 test('/etc/hosts comes first, with all addresses of a name', async (t) => {

@@ -99,35 +99,41 @@ export class NameLookup {
     const listed = addressesInHosts(name, read);
     if (listed.length > 0) return ipv6First(listed);
     const resolver = newResolver();
-    const codes: unknown[] = [];
-    const collect = (question: Promise<string[]>, family: number): Promise<LookupAddress[]> =>
-      question.then(
-        (found) => found.map((address) => ({ address, family })),
-        ({ code }: NodeJS.ErrnoException) => {
-          codes.push(code);
-          return [];
-        },
-      );
+    let code = 'ENOTFOUND';
     for (const full of namesToAsk(name, read, hostName())) {
-      const questions = [collect(resolver.resolve4(full), 4), collect(resolver.resolve6(full), 6)];
-      const found = await gather(questions, () => resolver.cancel());
+      const { found, codes } = await askBothFamilies(resolver, full);
       if (found.length > 0) return ipv6First(found);
-      if (codes.some((code) => NO_SERVER.includes(code))) break;
+      if (!codes.every((one) => NO_SUCH_NAME.includes(one))) code = 'EAI_AGAIN';
+      if (codes.length > 0 && codes.every((one) => NO_SERVER.includes(one))) break;
     }
-    const code = codes.every((one) => NO_SUCH_NAME.includes(one)) ? 'ENOTFOUND' : 'EAI_AGAIN';
     throw Object.assign(new Error(`getaddrinfo ${code} ${name}`), { code, syscall: 'getaddrinfo', hostname: name });
   }
 }
 
-/** The addresses of all answers. `cancel` ends the questions that are open for too long after the first address. */
-async function gather(questions: readonly Promise<LookupAddress[]>[], cancel: () => void): Promise<LookupAddress[]> {
+/** The addresses of a name, and the error code of each question that has failed. */
+async function askBothFamilies(
+  resolver: ReturnType<NameSystem['newResolver']>,
+  name: string,
+): Promise<{ found: LookupAddress[]; codes: unknown[] }> {
+  const [found, codes] = [[] as LookupAddress[], [] as unknown[]];
   let timer: NodeJS.Timeout | undefined;
-  const answers = questions.map(async (question) => {
-    const found = await question;
-    if (found.length > 0) timer ??= REAL_TIME.setTimeout(cancel, OTHER_FAMILY_MS);
-    return found;
-  });
-  return (await Promise.all(answers).finally(() => REAL_TIME.clearTimeout(timer))).flat();
+  const limitOther = (): void => {
+    timer ??= REAL_TIME.setTimeout(() => resolver.cancel(), OTHER_FAMILY_MS);
+  };
+  const ask = async (family: 4 | 6): Promise<void> => {
+    try {
+      for (const address of await resolver[`resolve${family}`](name)) found.push({ address, family });
+      if (found.length > 0) limitOther();
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code !== dns.CANCELLED) codes.push(code);
+      // Some servers deny a name that only lacks an IPv6 address, so that answer ends nothing.
+      if (code === dns.NOTFOUND && family === 4) limitOther();
+    }
+  };
+  await Promise.all([ask(4), ask(6)]);
+  REAL_TIME.clearTimeout(timer);
+  return { found, codes };
 }
 
 /** As in the C library. Without a route IPv6 fails at once, and Node.js gives only the last address unlimited time. */
