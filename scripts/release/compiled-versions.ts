@@ -5,8 +5,8 @@ import { join } from 'node:path';
 
 /** The versions that the binaries of a package reveal, by the name of the compiled part. */
 export function compiledVersions(name: string, folder: string): Map<string, string> {
-  // The binary does not name its patch level.
-  if (name === 'wasmoon-lua5.1') return new Map([['Lua 5.1', '5.1']]);
+  // The binary does not name its patch level. The package's sources have the last release of Lua 5.1.
+  if (name === 'wasmoon-lua5.1') return new Map([['Lua 5.1', '5.1.5']]);
   return name === 'lz4-napi' ? versionsInCodec(folder) : new Map();
 }
 

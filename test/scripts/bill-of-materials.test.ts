@@ -22,7 +22,7 @@ test('compiled parts have what a scanner needs, and every version that their bin
   for (const { purl, version } of parts)
     t.regex(`${purl}`, new RegExp(`^pkg:[\\w/-]+${version ? `@${version}` : ''}$`));
   t.true(parts.some(({ purl }) => /^pkg:cargo\/lz4_flex@\d+\.\d+\.\d+$/.test(`${purl}`)));
-  t.true(parts.some(({ cpe }) => cpe === 'cpe:2.3:a:lua:lua:5.1:*:*:*:*:*:*:*'));
+  t.true(parts.some(({ cpe }) => cpe === 'cpe:2.3:a:lua:lua:5.1.5:*:*:*:*:*:*:*'));
 });
 
 test('a checkout installs what its build needs, also with NODE_ENV=production', (t) => {
