@@ -35,11 +35,13 @@ table inet fault {
  * too. Names and addresses contain the process id, and everything is removed when the test ends.
  */
 export class TestNetwork {
+  readonly #nodes: number;
   readonly #subnet: string;
   readonly #prefix: string = `mf${process.pid}`;
 
   constructor(t: Teardown, nodes: number) {
     removeLeftNamespaces();
+    this.#nodes = nodes;
     const { pid } = process;
     const [high, low] = [128 + (Math.floor(pid / 250) % 120), pid % 250];
     this.#subnet = `10.${high}.${low}.`;
@@ -76,6 +78,12 @@ export class TestNetwork {
   between(trouble: NetworkFault, one: number, other: number): void {
     this.oneWay(trouble, one, other);
     this.oneWay(trouble, other, one);
+  }
+
+  /** Cuts the node off from all others, and from this process. What it sends to this process still arrives. */
+  isolate(node: number): void {
+    for (let other = 0; other < this.#nodes; other++) if (other !== node) this.between('cut', node, other);
+    this.#nft(node, 'add', 'element', 'inet', 'fault', 'cut_from', `{ ${this.#subnet}254 }`);
   }
 
   /** Clears all faults on this node's incoming packets. */
