@@ -47,7 +47,8 @@ export function running(options: SimClusterOptions, arePods = true, zones?: SimZ
   const unknownNames = new Set<string>();
   const memdb = async (...words: string[]): Promise<{ code: number; text: string }> => {
     const commands = await commandsFor(words);
-    return await world.settle(runCommand(ports, connect, commands, words, unknownNames), world.nowMs + 60_000);
+    const canResolve = async (host: string): Promise<boolean> => !unknownNames.has(host);
+    return await world.settle(runCommand(ports, connect, commands, words, { canResolve }), world.nowMs + 60_000);
   };
   const lostKeys = (): string[] => KEYS.filter((key) => session.get('n1', key).value !== 'value');
   return { world, cluster, session, unknownNames, memdb, lostKeys };

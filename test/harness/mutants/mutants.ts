@@ -4,6 +4,7 @@ import { BUCKET_MUTANTS } from './mutants-buckets.js';
 import { CHECKOUT_MUTANTS } from './mutants-checkouts.js';
 import { CLIENT_MUTANTS } from './mutants-client.js';
 import { COLLECTION_MUTANTS } from './mutants-collections.js';
+import { COPY_MUTANTS } from './mutants-copies.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { DATABASE_MUTANTS } from './mutants-databases.js';
@@ -74,6 +75,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...REPEAT_MUTANTS,
   ...CHECKOUT_MUTANTS,
+  ...COPY_MUTANTS,
   ...GOSSIP_MUTANTS,
   ...SILENCE_MUTANTS,
   ...COUNTER_MUTANTS,

@@ -10,7 +10,7 @@ export async function runCommand(
   connect: () => Promise<Client>,
   commands: RegisterCommand[],
   words: readonly string[],
-  unknownNames: ReadonlySet<string> = new Set(),
+  ownIo: Partial<CliIo> = {},
 ): Promise<{ code: number; text: string }> {
   let text = '';
   const write = (data: string | Uint8Array): void => {
@@ -21,9 +21,10 @@ export async function runCommand(
     writeOutput: write,
     writeError: write,
     outputDrained: async () => {},
-    canResolve: async (host: string) => !unknownNames.has(host),
+    canResolve: async () => true,
     nowMs: () => ports.clock.monotonicMs(),
     pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
+    ...ownIo,
   } as Partial<CliIo> as CliIo;
   const code = await runCli({ arguments: words, version: '0', io, commandsFor: async () => commands, connect });
   return { code, text };

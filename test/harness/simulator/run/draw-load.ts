@@ -30,6 +30,7 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   'shared-connections': 4,
   'slow-holders': 4,
   promotions: 8,
+  copies: 4,
   'half-failures': 3,
   'smallest-settings': 3,
 };

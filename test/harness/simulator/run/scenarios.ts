@@ -3,6 +3,7 @@ import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
 import { simulateBatons } from './simulate-batons.js';
 import { simulateBursts } from './simulate-bursts.js';
 import { simulateContest } from './simulate-contest.js';
+import { simulateCopies } from './simulate-copies.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateCrowding } from './simulate-crowding.js';
 import { simulateDistantWrites } from './simulate-distant-writes.js';
@@ -64,6 +65,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['crowding', simulateCrowding],
   ['late-writes', simulateLateWrites],
   ['promotions', simulatePromotions],
+  ['copies', simulateCopies],
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],

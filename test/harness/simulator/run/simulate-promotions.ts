@@ -4,7 +4,6 @@ import { registerRemoveCommand } from '../../../../src/cli/commands/departures.j
 import { registerPromote } from '../../../../src/cli/commands/promote.js';
 import { nodeOf, preferenceListsOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { lossOf } from '../../../../src/cluster/reconfiguration/promotion.js';
-import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { nameHash } from '../../../../src/model/record.js';
 import { readinessProblem } from '../../../../src/node/readiness.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
@@ -13,12 +12,9 @@ import { PromotedNeighbours } from '../actors/client/promoted-neighbours.js';
 import { runCommand } from '../actors/command-line.js';
 import { libraryClient } from '../actors/connections.js';
 import { STILL_MS } from '../checks/answer-watch.js';
-import { BrokenPromises } from '../checks/broken-promise.js';
-import { Journal } from '../checks/journal.js';
-import { BitRot } from '../faults/bit-rot.js';
 import { FaultPlan } from '../faults/fault-plan.js';
+import { injectFaults } from '../faults/inject-faults.js';
 import { drawEncryption } from '../faults/key-changes.js';
-import { OlderNodes } from '../faults/older-nodes.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimZones } from '../world/sim-zones.js';
 import { ClientRun } from './client-run.js';
@@ -234,28 +230,8 @@ class Run extends ClientRun {
 
   #injectFaults(forMs: number): void {
     if (forMs === 0) return;
-    const { world } = this;
-    const cluster = this.#cluster;
-    const journal = new Journal(world, false);
-    const formats = {
-      first: FORMAT_HIGHEST,
-      upgrades: false,
-      formatMin: FORMAT_HIGHEST,
-      isMixed: false,
-      hasProcesses: false,
-    };
-    const older = new OlderNodes(world, cluster.names, this.#shape[0], formats, new BrokenPromises(world));
-    const bitRot = new BitRot(world, cluster, journal);
-    const plan = new FaultPlan(
-      world,
-      cluster,
-      { powerLoss: true, hasMoves: true, mayHaveOneClock: false, intervalMs: 700, kinds: undefined, bitRot, older },
-      journal,
-    );
-    this.begin('faults', `${plan.kinds} for ${forMs} ms`);
-    this.#faultsEndMs = world.nowMs + forMs;
-    plan.run(this.#faultsEndMs);
-    world.at(this.#faultsEndMs, () => plan.heal());
+    this.#faultsEndMs = this.world.nowMs + forMs;
+    this.begin('faults', `${injectFaults(this.#cluster, this.#shape[0], this.#faultsEndMs, 700)} for ${forMs} ms`);
   }
 
   async #reconfigure(): Promise<void> {

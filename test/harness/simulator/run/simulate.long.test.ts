@@ -29,6 +29,7 @@ for (const workload of [
   'kept-indexes',
   'transactions-inside',
   'checkouts-inside',
+  'copies',
   'locks-outside',
   'ordered-moves-inside',
 ]) {

@@ -2,6 +2,7 @@ import { keyOf, MemDbError, prefixOf, type Transaction } from '@memdb/client';
 import type { WorkloadContext } from '../../run/workload.js';
 import { Incidents } from '../collections/incidents.js';
 import { Program } from './program.js';
+import { Shop } from './shop.js';
 
 const DATABASE = 16;
 const PROGRAMS = 3;
@@ -30,8 +31,8 @@ interface WaitingList {
 }
 
 /**
- * A shop of the client library. Its stock is always what was delivered less what was ordered, each order has one job, and no cart
- * is ordered twice. Bursts of updates share rounds, and each sees a beginning of the final list. A deleted range is gone.
+ * Programs of the client library run a `Shop`. Bursts of updates share rounds, and each sees a beginning of the final list. A deleted
+ * range is gone.
  */
 export class Checkouts extends Incidents {
   override readonly judgeMs: number = 60_000;
@@ -41,6 +42,7 @@ export class Checkouts extends Incidents {
   /** By order: whether its call has succeeded, or was said to have no effect. */
   readonly #orders: Map<string, boolean> = new Map();
   readonly #lists: WaitingList[] = [];
+  readonly #shop: Shop = new Shop(this.random, (what) => this.#fail(what));
   #ids = 0;
 
   constructor(context: WorkloadContext) {
@@ -74,29 +76,17 @@ export class Checkouts extends Incidents {
   }
 
   async #deliver(program: Program): Promise<void> {
-    await this.#transact(program, (tx) => {
-      tx.add('stock', 3);
-      tx.hash('books').increment('delivered', 3n);
-    });
+    await this.#transact(program, (tx) => this.#shop.deliver(tx));
   }
 
   /** Several programs may order the same cart. */
   async #checkOut(program: Program): Promise<void> {
     const { random } = this;
-    const cart = `cart${++this.#ids}`;
-    const count = `${1 + random.below(3)}`;
-    await program.count(program.db.database(DATABASE).hash(cart).set('tea', count));
+    const [cart, filling] = this.#shop.newCart(program.db.database(DATABASE));
+    await program.count(filling);
     const order = async (buyer: Program, attempt: number): Promise<void> => {
       const id = `${cart}/${attempt}`;
-      const result = await this.#transact(buyer, async (tx) => {
-        const wanted = await tx.hash(cart).get('tea');
-        if (wanted === undefined) return false;
-        tx.hash(cart).clear();
-        tx.sortedSet('orders').add(id, Number(wanted));
-        tx.add('stock', -Number(wanted), { min: 0 });
-        tx.list('jobs').pushLast(id);
-        return true;
-      });
+      const result = await this.#transact(buyer, (tx) => this.#shop.order(tx, id));
       buyer.note('shop', `orders ${id}: ${result}`);
       const isError = result instanceof MemDbError;
       if (!isError || result.outcome === 'not-applied') this.#orders.set(id, result === true);
@@ -111,37 +101,12 @@ export class Checkouts extends Incidents {
   }
 
   async #ship(program: Program): Promise<void> {
-    const job = await this.#transact(program, async (tx) => {
-      const first = await tx.list('jobs').popFirst();
-      if (first !== undefined) tx.list('shipped').pushLast(first);
-      return first;
-    });
+    const job = await this.#transact(program, (tx) => this.#shop.ship(tx));
     if (typeof job === 'string') this.activity.jobs_shipped++;
   }
 
   async #audit(program: Program): Promise<void> {
-    await this.#transact(program, (tx) => this.#checkBooks(tx));
-  }
-
-  /** Returns the orders. It may read in two requests. */
-  async #checkBooks(tx: Transaction): Promise<string[]> {
-    const reading = tx.sortedSet('orders').range(0, -1);
-    if (this.random.chance(0.3)) await reading;
-    const [orders, stock = '0', delivered = '0', jobs, shipped] = await Promise.all([
-      reading,
-      tx.get('stock'),
-      tx.hash('books').get('delivered'),
-      tx.list('jobs').range(0, -1),
-      tx.list('shipped').range(0, -1),
-    ]);
-    const ids = orders.map(({ member }) => member).sort();
-    const sold = orders.reduce((sum, { score }) => sum + score, 0);
-    if (Number(stock) < 0 || Number(stock) !== Number(delivered) - sold)
-      this.#fail(`the stock is ${stock}, after ${delivered} were delivered and ${sold} ordered`);
-    if (`${[...jobs, ...shipped].sort()}` !== `${ids}`)
-      this.#fail(`the orders ${ids} have the jobs ${jobs} and ${shipped}`);
-    if (new Set(ids.map((id) => id.split('/')[0])).size < ids.length) this.#fail(`a cart is twice among ${ids}`);
-    return ids;
+    await this.#transact(program, (tx) => this.#shop.checkBooks(tx));
   }
 
   /** A burst of updates, of which some wait. */
@@ -200,7 +165,7 @@ export class Checkouts extends Incidents {
     await Promise.all(this.#running);
     const auditor = new Program(this.context, 'auditor');
     const store = auditor.db.database(DATABASE);
-    const ids = new Set(await store.transaction((tx) => this.#checkBooks(tx), PATIENT));
+    const ids = new Set(await store.transaction((tx) => this.#shop.checkBooks(tx), PATIENT));
     for (const [id, isOrdered] of this.#orders)
       if (ids.has(id) !== isOrdered)
         this.#fail(`the call of ${id} has said that it is ${isOrdered ? '' : 'not '}ordered`);

@@ -9,6 +9,7 @@ import { SIM_PORT } from '../../world/sim-cluster.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import { BareClient, LEVEL } from '../bare-client.js';
 import { libraryClient } from '../connections.js';
+import { Shop } from './shop.js';
 
 const REGISTERS = ['x', 'y', 'z'];
 const ATOMIC = 16;
@@ -44,6 +45,10 @@ export class PromotedLoad {
   readonly #steps: number[] = [];
   /** What the quota had left after each add that it admitted after the promotion. */
   readonly #remainders: bigint[] = [];
+  readonly #shop: Shop;
+  /** The shop's orders after the promotion, and what the updates of one key have returned since. */
+  readonly #orders: string[] = [];
+  readonly #votes: number[] = [];
   readonly #loops: Promise<void>[] = [];
   readonly #followers: Client[] = [];
   #values = 0;
@@ -53,6 +58,7 @@ export class PromotedLoad {
     this.#cluster = cluster;
     this.#random = cluster.world.random.fork('promoted load');
     this.#fail = fail;
+    this.#shop = new Shop(this.#random, fail);
   }
 
   /** A program of the old side must reach no survivor from the cut on. */
@@ -72,6 +78,15 @@ export class PromotedLoad {
       repeat(() => this.#write(db, isOfOldSide)),
       repeat((isLate) => this.#compareAndSet(db, isLate)),
       repeat((isLate) => this.#step(db, isLate)),
+      repeat(async (isLate) => {
+        const order = await this.#shop.serve(db.database(ATOMIC));
+        if (order !== undefined && isLate) this.#orders.push(order);
+      }),
+      repeat(async (isLate) => {
+        const vote = (): Promise<number> => db.json<number>().update('votes', (votes = 0) => votes + 1);
+        const votes = await Promise.all([vote(), vote(), vote()]);
+        if (isLate) this.#votes.push(...votes);
+      }),
       repeat(async () => void (await db.range({ prefix: 'k' }).nextPage())),
       // A call that waits for a partition without a majority must not hold up those on others.
       repeat(async () => void db.cas(`spread${++this.#values}`, undefined, 'v').catch(() => {})),
@@ -110,9 +125,8 @@ export class PromotedLoad {
 
   /** Whether every kind of call has succeeded since the promotion. */
   get hasResumed(): boolean {
-    return (
-      this.#newTokens.length > 0 && this.#steps.length > 0 && this.#calls.some(({ isLate, output }) => isLate && output)
-    );
+    const lists = [this.#newTokens, this.#steps, this.#orders, this.#votes];
+    return lists.every(({ length }) => length > 0) && this.#calls.some(({ isLate, output }) => isLate && output);
   }
 
   async stop(): Promise<void> {
@@ -188,6 +202,10 @@ export class PromotedLoad {
     await Promise.all(this.#writes.map((write) => this.#checkWrite(db, write, base, loss)));
     await this.#checkRange(db);
     await this.#checkDatabase(db);
+    await this.#shop.requireOrders(db.database(ATOMIC), this.#orders);
+    const votes = Number(await db.get('votes'));
+    if (new Set(this.#votes).size < this.#votes.length || Math.max(...this.#votes) > votes)
+      this.#fail(`an update after the promotion is lost: ${this.#votes}, and the key has ${votes}`);
     for (const key of REGISTERS) this.#checkRegister(key);
     const [used, left] = [await db.counter('quota').get(), this.#remainders];
     if (used > QUOTA || new Set(left).size < left.length || left.some((remaining) => QUOTA - remaining > used))

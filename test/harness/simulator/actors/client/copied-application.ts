@@ -1,0 +1,73 @@
+import type { Client } from '@memdb/client';
+import type { SimRandom } from '../../world/sim-random.js';
+import { Shop } from './shop.js';
+
+const [QUORUM, SERIAL] = [{ consistency: 'quorum' }, { consistency: 'serial' }] as const;
+const LATER = new Date('2100-01-01T00:00:00Z');
+const COUNTERS = Array.from({ length: 24 }, (_, at) => `counter${at}`);
+/** More than one line of an export holds. */
+const LONG_LIST = Array.from({ length: 2500 }, (_, at) => `${at}`);
+
+/** An application with counters of both kinds of add, locks, collections and a shop, and the programs that run on it and its copy. */
+export class CopiedApplication {
+  /** The shop's acknowledged orders. */
+  readonly orders: string[] = [];
+  readonly shop: Shop;
+  readonly #random: SimRandom;
+
+  constructor(random: SimRandom, fail: (text: string) => void) {
+    this.#random = random;
+    this.shop = new Shop(random, fail);
+  }
+
+  async fill(db: Client): Promise<void> {
+    await Promise.all(COUNTERS.map((name) => this.#fillCounter(db, name)));
+    await db.setMany(Array.from({ length: 100 }, (_, at) => [`session${at}`, 'x'.repeat(1000)]));
+    await db.cas('serial', undefined, 'first');
+    await db.hash('hash').set('name', 'Ada');
+    for (const store of [db, db.atomic(1)]) await store.list('list').pushLast(LONG_LIST);
+  }
+
+  async #fillCounter(db: Client, name: string): Promise<void> {
+    const random = this.#random;
+    for (let left = 1 + random.below(4); left > 0; left--) {
+      const counter = db.counter(name, random.chance(0.25) ? { expiresAt: LATER } : {});
+      await counter.add(BigInt(random.pick([-5, 1, 5, 7])), random.pick([QUORUM, SERIAL]));
+    }
+  }
+
+  /** Three customers at once take so many steps each. */
+  async trade(db: Client, steps: number): Promise<void> {
+    const customer = async (): Promise<void> => {
+      for (let left = steps; left > 0; left--) {
+        const order = await this.shop.serve(db.atomic());
+        if (order !== undefined) this.orders.push(order);
+      }
+    };
+    await Promise.all([customer(), customer(), customer()]);
+  }
+
+  async takeToken(db: Client): Promise<number> {
+    const lock = await db.lock('lock');
+    await lock.release();
+    return lock.token;
+  }
+
+  /** Changes all but the shop, and returns each answer as text. */
+  async answers(db: Client): Promise<string[]> {
+    const ofCounter = async (name: string): Promise<string> => {
+      const counter = db.counter(name);
+      // A sum of 0 equals none, and is not copied.
+      const sums = (await counter.parts()).filter(({ value }) => value !== 0n);
+      const parts = sums.map(({ value, expiresAt }) => `${value} until ${expiresAt?.getTime()}`);
+      const serial = await counter.add(1n, SERIAL);
+      const { added, remaining } = await counter.tryAdd(1n, { max: 6n });
+      return `${name} has ${parts}, then ${serial} by serial adds, and tryAdd gives ${added} with ${remaining} left`;
+    };
+    const answers = await Promise.all(COUNTERS.map(ofCounter));
+    for (const store of [db, db.atomic(1)])
+      answers.push(`the list is whole: ${`${await store.list('list').range(0, -1)}` === `${LONG_LIST}`}`);
+    answers.push(`cas: ${await db.cas('serial', 'first', 'second')}`, `hash: ${await db.hash('hash').get('name')}`);
+    return answers;
+  }
+}
