@@ -114,7 +114,7 @@ test('a transaction writes nothing if one of its writes is refused, and says whi
     const after = (rest: (tx: Transaction) => unknown): Promise<unknown> =>
       shop.transaction((tx) => {
         tx.hash('h').clear();
-        tx.add('left', -1, { min: 0 });
+        tx.add('left', -1, { min: 0, max: Infinity });
         tx.set('order', 'x');
         tx.list('l').pushLast('job');
         return rest(tx);
@@ -139,6 +139,7 @@ test('a transaction writes nothing if one of its writes is refused, and says whi
       [(tx) => tx.list('l').set(9, 'x'), /^bad-request.*no element/],
       [(tx) => tx.list('l').pushLast('x'.repeat(4097)), /^value-too-large/],
       [(tx) => tx.add('left', 0.5), /^bad-request.*whole number/],
+      [(tx) => tx.add('left', '1' as never), /^bad-request.*not the text '1'/],
       [(tx) => tx.add('left', 1, { minimum: 0 } as never), /^bad-request.*no option minimum/],
       [(tx) => tx.sortedSet('z').add('x', Number.NaN), /^bad-request.*NaN/],
       [(tx) => tx.hash('h').set('a', 5 as never), /^bad-request.*not number/],

@@ -179,5 +179,6 @@ export function checkedInt64(amount: bigint | number): bigint {
   const isWhole = typeof amount === 'bigint' || Number.isSafeInteger(amount);
   const number = isWhole ? BigInt(amount) : undefined;
   if (number !== undefined && number >= INT64_MIN && number <= INT64_MAX) return number;
-  throw badArgument(`an amount is a whole number of 64 bits, not ${amount}: write 1 or 1n.`);
+  const given = typeof amount === 'string' ? `the text '${amount}'` : amount;
+  throw badArgument(`an amount is a whole number of 64 bits, not ${given}: write 1 or 1n.`);
 }

@@ -144,8 +144,10 @@ export class TransactionRun implements Transaction {
   add(key: Key, amount: number | bigint, bounds: AddBounds = {}): void {
     const [other] = otherFieldsOf(checkedOptions(bounds), ['min', 'max']);
     if (other !== undefined) throw badArgument(`tx.add takes { min, max }, and has no option ${other}.`);
-    const { min = INT64_MIN, max = INT64_MAX } = bounds;
-    const words = [amount, min, max].map((number) => `${checkedInt64(number)}`);
+    const { min = -Infinity, max = Infinity } = bounds;
+    const words = [amount, min === -Infinity ? INT64_MIN : min, max === Infinity ? INT64_MAX : max].map(
+      (number) => `${checkedInt64(number)}`,
+    );
     this.#writes.edit(this.#nameOf(key), ['memdb.add', ...words]);
   }
 
