@@ -3,6 +3,8 @@ import type { ApplicationsReport } from '@memdb/protocol';
 import { type KeyCommand, KeyCommands } from '../../../src/migrate/target/key-commands.js';
 
 const TIMEOUT_MS = 60_000;
+/** So many entries of a stream fit into the 64 KiB that a `RealCluster` allows a request. */
+const ADDS_MAX = 1000;
 const YEAR_2100_MS = 4_102_444_800_000;
 const QUORUM = { consistency: 'quorum', timeoutMs: TIMEOUT_MS } as const;
 
@@ -28,6 +30,8 @@ export class Filling {
   readonly #db: Client;
   readonly #admin: Client;
   #next = 100_000;
+  /** Kept, since the node that tells it may be away later. */
+  #known: ApplicationsReport['all'][number] | undefined;
 
   constructor(name: string, db: Client, admin: Client) {
     this.#name = name;
@@ -39,7 +43,7 @@ export class Filling {
     const { limitBytes } = await this.#application();
     const bytesMax = /string|plain|serial/.test(this.#name) ? 160 : 40;
     for (let used = 0; used < share; used = await usedShare(this.#admin, this.#name))
-      await this.add(Math.min(2000, Math.ceil(((share - used + 0.01) * limitBytes) / bytesMax)));
+      await this.add(Math.min(ADDS_MAX, Math.ceil(((share - used + 0.01) * limitBytes) / bytesMax)));
   }
 
   async add(count: number): Promise<void> {
@@ -59,7 +63,8 @@ export class Filling {
   }
 
   async #application(): Promise<ApplicationsReport['all'][number]> {
-    return (await reportOf(this.#admin)).all.filter(({ name }) => name === this.#name)[0];
+    this.#known ??= (await reportOf(this.#admin)).all.filter(({ name }) => name === this.#name)[0];
+    return this.#known;
   }
 }
 
