@@ -7,6 +7,7 @@ import { backUp } from '../../../../src/backup/take/back-up.js';
 import { registerCompare } from '../../../../src/cli/commands/compare.js';
 import { registerExport } from '../../../../src/cli/commands/export.js';
 import { registerImport } from '../../../../src/cli/commands/import.js';
+import { raiseStamps } from '../../../../src/migrate/target/raise-stamps.js';
 import { Applications, type WithUrls } from '../../../../src/provisioning/applications.js';
 import { CliError } from '../../../../src/terminal/cli-error.js';
 import { MemoryBucket, memoryScratchFile } from '../../support/memory-store.js';
@@ -151,11 +152,8 @@ class Run extends ClientRun {
       await Promise.all([backup, application.trade(db, 10)]);
     } else this.#require(await home.memdb(access, 'export'));
     const answers = await application.answers(db);
-    // As after long use.
-    for (let step = 0; step < 3; step++) {
-      db.session.observe(db.session.token + 2 ** 30);
-      await db.set('session0', 'v');
-    }
+    // As after a month of heavy use.
+    await raiseStamps(db, { clusterId: 'none', stamp: db.session.token + 2 ** 38 }, TIMEOUT_MS);
     this.#original = { access, usedBytes, orders, answers, token: await application.takeToken(db) };
   }
 
@@ -172,6 +170,10 @@ class Run extends ClientRun {
     await this.pass(Math.max(0, calmFromMs - this.world.nowMs));
     if (trouble === 'dead-node') site.cluster.start(site.cluster.members.filter((name) => !this.world.isRunning(name)));
     await this.pass(3000);
+    if (!this.#isRestore && this.random.chance(0.5)) {
+      this.begin('second-import');
+      this.#require(await site.settle(site.memdb(access, 'import', 'shop.jsonl')));
+    }
     await site.settle(this.#judge(access));
     for (const text of site.cluster.fatalTexts()) this.fail(text);
   }
