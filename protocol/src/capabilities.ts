@@ -97,6 +97,8 @@ const FIRST_FORMATS = {
   standbyOrders: 8,
   /** A serial add names the answered ids of its sender, as the writes of keys do. */
   answeredAdds: 8,
+  /** A node that knows this format can be told that a backup is encrypted. */
+  notedEncryption: 8,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

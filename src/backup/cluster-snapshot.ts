@@ -6,6 +6,7 @@ import {
   type TopologyDescription,
 } from '@memdb/client';
 import { inParallel } from '@memdb/client/tools';
+import { capabilitiesOf } from '@memdb/protocol';
 import type { DatabaseOwners } from '../model/database-names.js';
 import { requireAllPartitions } from '../provisioning/away-nodes.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
@@ -42,9 +43,6 @@ export interface ClusterSnapshot extends OpenedSnapshots {
  * quick succession, so this many suffice unless the cluster is reconfigured repeatedly.
  */
 const SNAPSHOT_OPEN_ATTEMPTS = 5;
-
-/** A node that knows this cluster format can note that a backup is encrypted. Earlier ones refuse to be told. */
-const FORMAT_NOTES_ENCRYPTION = 8;
 
 const NOT_TAKEN = 'no backup is taken';
 
@@ -102,7 +100,7 @@ export async function withClusterSnapshot<Result>(
     if (unfinished !== undefined) return result;
     const reported = snapshots.map((snapshot) => {
       const known = reports.find(({ number }) => number === snapshot.number)?.formats?.known ?? 0;
-      return snapshot.reportBackup(encryption !== undefined && known >= FORMAT_NOTES_ENCRYPTION);
+      return snapshot.reportBackup(encryption !== undefined && capabilitiesOf(known).notedEncryption);
     });
     await Promise.any(reported).catch(({ errors }: AggregateError) => {
       onWarning?.(

@@ -4,8 +4,9 @@ import type { FakeRequest } from '../harness/support/fake-server.js';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
 /** A client whose nodes hand each cas to `onCas`, with its number from 1. */
-async function scripted(onCas: (request: FakeRequest, count: number) => void, nodes = 3) {
+async function scripted(onCas: (request: FakeRequest, count: number) => void, nodes = 3, format = 1) {
   const fake = new FakeWorld(nodes);
+  fake.cluster.format = format;
   const db = await fake.connect();
   const asked: FakeRequest[] = [];
   for (const server of fake.cluster.servers) {
@@ -82,4 +83,18 @@ test('an abort signal cancels all attempts of a Paxos write that are in flight, 
     });
     t.deepEqual([fake.world.nowMs, db.stats.inProgress], [abortMs, 0]);
   }
+});
+
+test('a failed comparison does not count while the write before it is being repeated', async (t) => {
+  const { fake, db, asked } = await scripted(
+    (request, count) => {
+      if (count === 1) request.session.sendError(request, 'connection-lost', { outcome: 'unknown', retryable: true });
+      else if (count === 2) fake.world.at(fake.world.nowMs + 5, () => answer(request, false));
+      else answer(request, true);
+    },
+    3,
+    8,
+  );
+  t.deepEqual(await fake.settle(Promise.all([db.cas('k', 'a', 'b'), db.cas('k', 'b', 'c')])), [true, true]);
+  t.is(asked.length, 4);
 });

@@ -93,14 +93,6 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     replace: '0',
   },
   {
-    name: 'early-failed-condition-counts',
-    why: 'The answer to a serial write that changed nothing counts although the write before it is still to be repeated.',
-    workload: 'order',
-    file: `${CLIENT}/calls/serial-call.js`,
-    find: 'isAheadOfWrite(this.place)',
-    replace: 'false',
-  },
-  {
     name: 'client-stays-at-silent-node',
     why: 'A client does not leave a node that answers no probe.',
     workload: 'lost-nodes',

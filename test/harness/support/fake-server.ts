@@ -83,6 +83,7 @@ export class FakeCluster {
   readonly values: Map<string, Uint8Array> = new Map();
   readonly written: string[] = [];
   epoch = 1;
+  format = 1;
   replicas: number;
   partitions = 16;
   counter = 1000;
@@ -114,7 +115,8 @@ export class FakeCluster {
     }));
     const { epoch, clusterId, hashSeed } = this;
     const highestNumber = Math.max(0, ...nodes.map(({ number }) => number));
-    return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, highestNumber, ...SETTLED };
+    const settings = this.format === 1 ? [] : [{ name: 'format', value: `${this.format}` }];
+    return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, highestNumber, ...SETTLED, settings };
   }
 
   /** Every request for data that any server got, in order. */
