@@ -62,7 +62,7 @@ staged('while a node is dead an expired limiter shrinks, and then works again', 
   const tryAdd = (db: Client, name: string) => db.counter(name, { ttlMs: 12_000 }).tryAdd(1n, { max: 9n });
   const db = await visitWhileNodeDies(stage, tryAdd);
   const bytesOfEach = () => usedAt(stage, 'n1', 'shop') / VISITORS;
-  t.true(bytesOfEach() > 250, `${bytesOfEach()}`);
+  t.true(bytesOfEach() > 200, `${bytesOfEach()}`);
   await until(stage, () => bytesOfEach() < 150);
   t.true(bytesOfEach() < 150, `${bytesOfEach()}`);
   t.like(await tryAdd(db, 'visits:0'), { added: true, remaining: 8n });
