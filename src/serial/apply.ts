@@ -147,11 +147,17 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
   return true;
 }
 
-/** A predecessor whose id the key may have dropped cannot be repeated, so nothing waits for it. */
+/**
+ * A predecessor whose id the key may have dropped cannot be repeated, so nothing waits for it. But its first attempt may still be on
+ * its way, so the key refuses that from now on.
+ */
 function isAheadOfPredecessor({ head, remembered, failedIds }: ProposalDraft, operation: SerialOperation): boolean {
   const { follows } = operation.terms;
-  if (follows <= head.forgottenRetries) return false;
-  return !failedIds.hasPredecessorOf(operation) && remembered.find(operation, follows) === -1;
+  if (follows <= head.forgotten) return false;
+  if (failedIds.hasPredecessorOf(operation) || remembered.find(operation, follows) !== -1) return false;
+  if (follows > head.forgottenRetries) return true;
+  head.forgotten = follows;
+  return false;
 }
 
 /** A follower has found this write evaluated, so its first attempt changed nothing. A `cas` that still fails gets that answer. */

@@ -24,7 +24,8 @@ export class FailedIds {
   }
 
   onDecided(operation: SerialOperation): void {
-    if (operation.result.kind !== 'early') this.#note(operation, DECIDED);
+    const { kind } = operation.result;
+    if (kind !== 'early' && kind !== 'forgotten') this.#note(operation, DECIDED);
   }
 
   hasPredecessorOf({ sessionLow, terms }: SerialOperation): boolean {

@@ -73,3 +73,22 @@ test('a non-Paxos write that a Paxos round built on is not reapplied on retry, e
   draft.makeFirm();
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);
 });
+
+test('the first attempt of a write is refused once its follower has passed its forgotten repeat', (t) => {
+  const draft = opening();
+  draft.makeFirm();
+  draft.head.forgottenRetries = 70;
+  const attempt = (sequence: number, follows: number, isRepeat: boolean) => {
+    const id = { sequence, sessionLow: 9, sessionHigh: -1, opcode: Opcode.delete };
+    const operation = Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id);
+    operation.terms.follows = follows;
+    if (isRepeat) operation.onTriedElsewhere();
+    applyOperation(draft, operation, STAMPER);
+    if (operation.result.kind !== 'applied') draft.failedIds.onDecided(operation);
+    return operation.result.kind;
+  };
+  t.deepEqual(
+    [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
+    ['forgotten', 'applied', 'forgotten'],
+  );
+});
