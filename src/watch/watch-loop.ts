@@ -157,6 +157,8 @@ export class WatchLoop {
     if (first !== undefined) first.servedAt = number;
     const prefixes = this.#currentPrefixes();
     const request = this.#buildLogsRequest(early, first?.positions);
+    /** As of the arrival of the pages, since a late member may answer while the keys are read. */
+    let lastEnds: (number | undefined)[] = [];
     const onPages = (pages: readonly (LogNames | undefined)[], listed: KeyNamePage | undefined): void => {
       if (number !== this.#stepNumber) return;
       const watchers = [...early];
@@ -165,7 +167,7 @@ export class WatchLoop {
         if (isLate && liesWithinPages(watcher, request.after, pages)) watchers.push(watcher);
       }
       const lsnAtStop = (log: number): number | undefined =>
-        this.#options.lsnAtStop(request.members[log]) ?? logs.lastEndOf(request.members[log]);
+        this.#options.lsnAtStop(request.members[log]) ?? lastEnds[log];
       const step = new WatchStep(watchers, prefixes, request.after, pages, listed, lsnAtStop);
       const batches = { firstBatch: this.#firstBatch, keysMax: limits.stepKeys };
       step.readChangedKeys(reads, this.#namespace, batches, (count) => {
@@ -178,6 +180,7 @@ export class WatchLoop {
     };
     logs.pages(request, (pages) => {
       if (number !== this.#stepNumber) return;
+      lastEnds = request.members.map((member) => logs.lastEndOf(member));
       const listedFrom = request.after[pages.length];
       // Without a majority of logs this node may be cut off, and its watchers would silently miss changes.
       if (2 * pages.filter((page) => page !== undefined).length <= pages.length)
