@@ -68,6 +68,22 @@ test('a peer that has paused twice gets twice its longest pause', (t) =>
     t.true(ms > 250 && ms < 400, `${ms} ms`);
   }));
 
+test('a peer that runs for a tenth of the time, as a throttled container does, is left only at first', (t) =>
+  new Stage().play(async (stage) => {
+    await stage.keepWriting('n1');
+    const health = stage.cluster.node('n1').replication?.health;
+    const { number } = stage.cluster.node('n2');
+    const leftIn: number[] = [];
+    for (let period = 0; period < 30; period++) {
+      stage.world.pause('n2');
+      await stage.pass(95);
+      if (health?.isAnswering(number) === false) leftIn.push(period);
+      stage.world.resume('n2');
+      await stage.pass(5);
+    }
+    t.true(leftIn.length > 0 && Math.max(...leftIn) < 4, `${leftIn}`);
+  }));
+
 test('cluster.silent_after lengthens the wait for a peer, and for its disk', async (t) => {
   const waitsMs: number[] = [];
   for (const fault of [FAULTS.freezes, FAULTS['has a hung disk']])

@@ -314,13 +314,14 @@ export class Health {
     const before = clock.nowMs;
     const pausedMs = clock.tick(monotonicMs, intervalMs);
     this.#sweptVersion = this.version;
-    if (pausedMs + 1.5 * SWEEP_INTERVAL_MS > THRESHOLDS.pauseMs)
-      this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
+    const { quickSilence } = capabilitiesOf(this.#options.sets.format);
+    // Each pause for which the peers would leave this node counts, as do those of a container at its limit of CPU time.
+    const pauseMsMin = quickSilence ? Math.min(THRESHOLDS.pauseMs, this.#options.silentAfterMs) : THRESHOLDS.pauseMs;
+    if (pausedMs + 1.5 * SWEEP_INTERVAL_MS > pauseMsMin) this.#lastPausesMs = [this.#lastPausesMs[1], clock.nowMs];
     if (pausedMs > THRESHOLDS.unresponsiveAfterMs) this.peers.of(this.#options.self).damping.onFrozen();
     this.#isAlert = false;
     this.#syncPatience.fade(clock.nowMs - before);
-    if (capabilitiesOf(this.#options.sets.format).quickSilence)
-      this.#listenForSilence(intervalMs === SWEEP_INTERVAL_MS, clock.nowMs - before);
+    if (quickSilence) this.#listenForSilence(intervalMs === SWEEP_INTERVAL_MS, clock.nowMs - before);
     this.refresh();
     const { faulty, stalling } = this.#currentFaults;
     for (const [from, to] of stalling) this.peers.of(from).stalledMs.set(to, clock.nowMs);

@@ -37,7 +37,7 @@ export const THRESHOLDS = {
   /** A holder loses its keys to a replica at which an operation takes less than this share of the time. */
   quickerShare: 0.33,
 
-  // A node is busy from its second pause of this length within that time. One alone may have been a freeze.
+  // A node is busy from its second pause of this length, or of a shorter `cluster.silent_after`, within that time. One alone may have been a freeze.
   pauseMs: 120,
   busyForMs: 15_000,
 
