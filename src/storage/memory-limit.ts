@@ -9,6 +9,8 @@ import type { StorageBounds } from './log/options.js';
  */
 const EXCESS_SHARE: number = 1 / 32;
 const WAIT_GAP_MS_MAX = 1000;
+/** When writes have waited for so long, replication waits with them. A node that catches up would otherwise give it all the room. */
+const YIELD_AFTER_MS = 100;
 
 /** What the limit asks of compaction. */
 export interface Reclaimer {
@@ -30,6 +32,8 @@ export interface MemoryLimitOptions {
   readonly liveBytes: () => number;
   /** The part of both that is given up for any write. */
   readonly yieldingBytes: () => number;
+  /** Whether pages that count as live are about to be freed. */
+  readonly isReleasingPages: () => boolean;
 }
 
 /**
@@ -71,7 +75,7 @@ export class MemoryLimit {
 
   /** Whether the writes that this node coordinates must wait for compaction. */
   get delaysWrites(): boolean {
-    const mustWait = this.#exceedsBy(0);
+    const mustWait = this.#exceedsBy(0, false);
     if (mustWait) this.#countWait();
     else this.#wait = undefined;
     return mustWait;
@@ -89,16 +93,24 @@ export class MemoryLimit {
 
   /** Whether the writes of other nodes must wait too. */
   get delaysReplication(): boolean {
-    return this.#exceedsBy(EXCESS_SHARE);
+    const { compactor, clock, isReleasingPages } = this.#options;
+    const wait = this.#wait;
+    const isStarving =
+      wait !== undefined &&
+      wait.lastMs - wait.sinceMs >= YIELD_AFTER_MS &&
+      clock.monotonicMs() - wait.lastMs <= YIELD_AFTER_MS &&
+      compactor.isFreeing;
+    // The writes must have had their turn before replication takes the room again.
+    return isStarving || this.#exceedsBy(EXCESS_SHARE, isReleasingPages());
   }
 
-  #exceedsBy(share: number): boolean {
+  #exceedsBy(share: number, isReleasingPages: boolean): boolean {
     const { bounds, compactor, accountedBytes } = this.#options;
     const max = bounds.memoryBytesMax;
     if (max === 0) return false;
     if (max !== this.#bytesMax) this.#onNewLimit(max);
     const excess = accountedBytes() - compactor.outputBytes - (1 + share) * max;
-    if (excess <= 0 || !compactor.canFree) return false;
+    if (excess <= 0 || !(isReleasingPages || compactor.canFree)) return false;
     if (!compactor.isFreeing) this.#toleratedBytes = Math.max(this.#toleratedBytes, EXCESS_SHARE * max);
     // A peer sends up to a segment at a time.
     return excess > this.#toleratedBytes + (share === 0 ? 0 : 2 * this.#options.segmentBytes());

@@ -176,6 +176,7 @@ export class Store {
       accountedBytes: () => this.accountedBytes,
       liveBytes: () => this.liveBytes,
       yieldingBytes: () => this.#yieldingBytes,
+      isReleasingPages: () => this.pages.hasUnfreedPages || this.pages.underReview.size !== 0,
     });
     this.#files?.supply.refill();
   }

@@ -4,17 +4,18 @@ import { NullTelemetry } from '../harness/support/null-telemetry.js';
 
 /** A limit of 3,200 bytes, of which a thirty-second is 100, with segments of 10. */
 function limitOf(accounted: number, live: number, evicts = false) {
-  const state = { accounted, live, trees: 0 };
+  const state = { accounted, live, trees: 0, nowMs: 0, isReleasingPages: false };
   const compactor = { isFreeing: true, canFree: true, outputBytes: 0 };
   const bounds = { memoryBytesMax: 3200, entriesMax: 0 };
   let hasStarted = false;
   const limit = new MemoryLimit({
     ...{ bounds, evicts, compactor, telemetry: new NullTelemetry() },
-    clock: { monotonicMs: () => 0, wallMs: () => 0 },
+    clock: { monotonicMs: () => state.nowMs, wallMs: () => 0 },
     segmentBytes: () => 10,
     accountedBytes: () => (hasStarted ? state.accounted : 0),
     liveBytes: () => state.live,
     yieldingBytes: () => state.trees,
+    isReleasingPages: () => state.isReleasingPages,
   });
   hasStarted = !limit.delaysWrites;
   const verdict = (): string => (limit.refuses(1) ? 'refused' : limit.delaysWrites ? 'waits' : 'taken');
@@ -49,6 +50,27 @@ test('while a backup holds the segments, writes go a little beyond the limit, an
     [true, false],
     [true, true],
   ]);
+});
+
+test('replication waits with writes that have waited for long, until those have had their turn', (t) => {
+  const { state, limit } = limitOf(3250, 2500);
+  const delaysAt = (nowMs: number): boolean[] => {
+    state.nowMs = nowMs;
+    return [limit.delaysWrites, limit.delaysReplication];
+  };
+  t.deepEqual(delaysAt(0), [true, false]);
+  t.deepEqual(delaysAt(100), [true, true]);
+  state.accounted = 3100;
+  t.true(limit.delaysReplication);
+  t.deepEqual(delaysAt(120), [false, false]);
+});
+
+test('replication waits for pages that are about to be freed, although they still count as live', (t) => {
+  const { state, compactor, limit } = limitOf(3600, 3600);
+  Object.assign(compactor, { canFree: false, isFreeing: false });
+  t.false(limit.delaysReplication);
+  state.isReleasingPages = true;
+  t.true(limit.delaysReplication);
 });
 
 test('after the limit was lowered, writes get half of what each compaction frees', (t) => {

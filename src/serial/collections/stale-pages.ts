@@ -43,8 +43,6 @@ export interface StalePagesOptions {
 export class StalePages {
   readonly #options: StalePagesOptions;
   readonly #forgotten: Counter;
-  /** The hashes of the keys that are being worked on. */
-  readonly #busy: Set<number> = new Set();
   #nextMs = 0;
 
   constructor(options: StalePagesOptions) {
@@ -66,8 +64,8 @@ export class StalePages {
     if (waitingBytes < WAITING_SHARE_MIN * max) return;
     this.#nextMs = nowMs + PAUSE_MS;
     for (const { hash } of waiting) {
-      if (this.#busy.has(hash)) continue;
-      this.#busy.add(hash);
+      if (store.pages.underReview.has(hash)) continue;
+      store.pages.underReview.add(hash);
       // One replica could fill the memory with pages before a slower one has answered.
       if (!isProposing(hash)) pulls.awaitingRoom.add(hash);
       this.#dropOutdatedRoot(hash, () => {
@@ -117,7 +115,7 @@ export class StalePages {
     const { store, isProposing } = this.#options;
     const batch = store.pages.pinsFrom(hash, from, PAGES_PER_QUESTION);
     if (batch === undefined) {
-      this.#busy.delete(hash);
+      store.pages.underReview.delete(hash);
       return;
     }
     const body = encodePageList({ hash, pages: batch.names.map((name) => ({ name, body: PRESENT })) });
@@ -125,7 +123,7 @@ export class StalePages {
     this.#askReplicas(hash, Opcode.pageFetch, body, read, (answers) => {
       const isFreed = (at: number): boolean => answers.every((pages) => pages[at]?.body === '');
       const next = answers.length === 0 || isProposing(hash) ? undefined : batch.release(isFreed);
-      if (next === undefined) this.#busy.delete(hash);
+      if (next === undefined) store.pages.underReview.delete(hash);
       else this.#dropFreedPages(hash, next);
     });
   }

@@ -70,6 +70,8 @@ export class Pages {
    * were freed long ago.
    */
   isCountingReferences = false;
+  /** The hashes of the keys whose pinned pages are being compared with other replicas, so that many may soon be freed. */
+  readonly underReview: Set<number> = new Set();
   readonly #segments: SegmentTable;
   #table: PageTable = new PageTable();
   readonly #pinned: Map<number, PinnedPages> = new Map();

@@ -11,7 +11,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     why: 'No write waits while dead records take the memory.',
     workload: 'full-memory',
     file: 'dist/src/storage/memory-limit.js',
-    find: 'if (excess <= 0 || !compactor.canFree)',
+    find: 'if (excess <= 0 || !(isReleasingPages || compactor.canFree))',
     replace: 'if (true)',
   },
   {
