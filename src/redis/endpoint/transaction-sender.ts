@@ -192,6 +192,8 @@ export class TransactionSender implements TransactionSource {
 
   onFrameFailed(error: MemDbError): void {
     if (this.#awaitsVoidFrames) return;
+    // The frame's id had grown too old on its way. Its transactions have not run, and the next frame takes them.
+    if (error.code === 'operation-forgotten' && error.outcome === 'not-applied') return;
     // By themselves, reads need no disk.
     if (error.code === 'storage-full' && error.outcome !== 'unknown') this.#retry = 'alone';
     if (this.#retry === 'alone') return;
