@@ -12,8 +12,8 @@ export interface Fleet {
   readonly servers: readonly (readonly number[])[];
   /** One for each copyset, or shard of Valkey Cluster. */
   readonly targets: readonly ScaleTarget[];
-  /** The syncs of all logs so far. Valkey does not count them. */
-  syncs(): Promise<number>;
+  /** The sum of a metric over all nodes; NaN for Valkey. */
+  total(metric: string): Promise<number>;
   stop(): Promise<void>;
 }
 
@@ -46,9 +46,9 @@ export async function startMemdbFleet(context: Context, name: string, shape: Fle
         share,
       })),
     ),
-    async syncs() {
+    async total(metric) {
       const ports = peers.flatMap(({ httpPorts }) => httpPorts);
-      const counts = await Promise.all(ports.map((port) => memdbMetric(port, 'memdb_log_sync_seconds_count')));
+      const counts = await Promise.all(ports.map((port) => memdbMetric(port, metric)));
       return counts.reduce((sum, count) => sum + count);
     },
     async stop() {
@@ -61,7 +61,7 @@ export async function startMemdbFleet(context: Context, name: string, shape: Fle
 export async function startValkeyFleet({ children }: Context, name: string, shards: number): Promise<Fleet> {
   const { ports, pids, stop } = await startValkeyCluster(children, shards);
   const targets = sharesOf(shards).map((share) => ({ redisPorts: [ports[share.index]], share }));
-  return { name, servers: pids.map((pid) => [pid]), targets, stop, syncs: async () => Number.NaN };
+  return { name, servers: pids.map((pid) => [pid]), targets, stop, total: async () => Number.NaN };
 }
 
 function sharesOf(of: number): { index: number; of: number }[] {

@@ -107,7 +107,11 @@ async function startStores(context: Context): Promise<Store[]> {
   }
   const checkout = options.otherCheckout;
   if (checkout !== undefined) {
-    const peer = await startMemdb(children, { ...three, checkout });
+    const peer = await startMemdb(children, {
+      ...three,
+      checkout,
+      profileDirectory: profileFolder(context, 'calls-other'),
+    });
     stores.push({ name: OTHER, library: 'memdb', url: peer.url, checkout, peer });
   }
   return stores;

@@ -42,6 +42,8 @@ interface Loaded extends Fleet {
 interface Round extends RunResult {
   readonly messages: number;
   readonly syncs: number;
+  /** Of proposers. A node that pauses at its limit of CPU time may be taken for lost. */
+  readonly moves: number;
 }
 
 /** The rounds of one fleet under one load. */
@@ -162,11 +164,15 @@ async function closedLoops({ generators, servers }: Loaded, depth: number, secon
 
 async function runRound(side: Loaded, depth: number, seconds: number, cores: string): Promise<Round> {
   await closedLoops(side, depth, LEAD_SECONDS);
-  const [syncs, segments] = [await side.syncs(), sentTcpSegments()];
+  const totals = () =>
+    Promise.all([side.total('memdb_log_sync_seconds_count'), side.total('memdb_proposer_moves_total')]);
+  const [before, segments] = [await totals(), sentTcpSegments()];
   const limits = new CpuLimits(cores === 'all' ? Number.POSITIVE_INFINITY : Number(cores));
   for (const [first, ...others] of side.servers) limits.add(first, ...others);
   const result = await closedLoops(side, depth, seconds).finally(limits.lift);
-  return { ...result, messages: sentTcpSegments() - segments, syncs: (await side.syncs()) - syncs };
+  const messages = sentTcpSegments() - segments;
+  const [syncs, moves] = (await totals()).map((total, at) => total - before[at]);
+  return { ...result, messages, syncs, moves };
 }
 
 async function measureRest(context: Context, nodes: string): Promise<void> {
@@ -205,6 +211,7 @@ function tableOf(lines: readonly Line[]): string[] {
       ...(['serverCpuNs', 'busiestCpuNs', 'generatorCpuNs'] as const).map((ns) => (each(ns) / 1000).toFixed(1)),
       each('messages').toFixed(3),
       each('syncs').toFixed(3),
+      `${line.rounds.reduce((sum, { moves }) => sum + moves, 0)}`,
     ];
     return [
       line.load,
@@ -229,6 +236,7 @@ function tableOf(lines: readonly Line[]): string[] {
       'generators',
       'messages',
       'syncs',
+      'moves in all',
     ],
     ...body,
   ]);
