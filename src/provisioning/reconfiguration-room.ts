@@ -174,7 +174,7 @@ export function roomRefusal(
   // The peak of a rebalance passes, and a nearly full node may need one most.
   const shareMax = kind === 'rebalance' ? 1 : FILLED_SHARE_MAX;
   if (peak === undefined || peak.percent <= 100 * shareMax) return undefined;
-  return `nothing was changed, because ${peakText(peak)}, and a full node refuses the writes of all its keys. ${OTHER_WAYS[kind ?? ''] ?? 'Raise'} that limit on the nodes that stay and restart them one at a time, or delete keys. ${override} goes on anyway; then add new nodes as soon as it is done`;
+  return `nothing was changed, because ${peakText(peak)}, and a full node refuses the writes of all its keys. ${OTHER_WAYS[kind ?? ''] ?? 'Raise'} that limit on the nodes that stay, or delete keys. ${override} goes on anyway; then add new nodes as soon as it is done`;
 }
 
 /** Why these requests must not be made, since they would fill a node, or may. */

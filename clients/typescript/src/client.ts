@@ -116,8 +116,8 @@ export function createClient(options: CreateClientOptions): Client {
  * The requests made in one turn of the event loop are sent together, in one write per node.
  *
  * Operations fail with a `MemDbError`, whose `outcome` says whether a write may have been applied. The client retries
- * within `timeoutMs` where that is safe: it resends a plain write only after a `not-applied` answer, and resends a
- * serial operation under the same id, so that it takes effect once.
+ * within `timeoutMs` where that is safe: it repeats a plain write so that no earlier attempt can hide a later write,
+ * and a serial operation under the same id, so that it takes effect once.
  */
 export class Client {
   /** The client's Lamport clock. Pass `session.token` to a client in another process to keep causal order. */
