@@ -5,7 +5,7 @@ import { preferenceListsOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { Applications } from '../../src/provisioning/applications.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
-import { simulatePromotions } from '../harness/simulator/run/simulate-promotions.js';
+import { simulatePromotions } from '../harness/simulator/scenarios/promotions.js';
 import { SimZones } from '../harness/simulator/world/sim-zones.js';
 import { running } from './simulated-cli.js';
 

@@ -2,7 +2,7 @@ import { type Client, MemDbError } from '@memdb/client';
 import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
-import { simulateResets } from '../harness/simulator/run/simulate-resets.js';
+import { simulateResets } from '../harness/simulator/scenarios/resets.js';
 import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 

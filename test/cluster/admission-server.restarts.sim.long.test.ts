@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { simulateStarts } from '../harness/simulator/run/simulate-starts.js';
+import { simulateStarts } from '../harness/simulator/scenarios/starts.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
-import { simulateJoins } from '../harness/simulator/run/simulate-joins.js';
+import { simulateJoins } from '../harness/simulator/scenarios/joins.js';
 import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateFormerSelves } from '../harness/simulator/run/simulate-former-selves.js';
+import { simulateFormerSelves } from '../harness/simulator/scenarios/former-selves.js';
 
 test('a diskless node replaces its former self, also when that is asked to leave while a link is cut', (t) => {
   for (const seed of [1, 2])

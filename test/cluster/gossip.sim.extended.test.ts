@@ -1,7 +1,7 @@
 import test from 'ava';
 import { ROUND_MS } from '../../src/cluster/links/timing.js';
 import { gossipLoad } from '../harness/simulator/run/gossip-load.js';
-import { simulateGossip } from '../harness/simulator/run/simulate-gossip.js';
+import { simulateGossip } from '../harness/simulator/scenarios/gossip.js';
 import { GossipWorld, nameOf } from '../harness/simulator/world/gossip-world.js';
 
 const names = (from: number, to: number): string[] =>

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateObsoleteRequests } from '../harness/simulator/run/simulate-obsolete-requests.js';
+import { simulateObsoleteRequests } from '../harness/simulator/scenarios/obsolete-requests.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 

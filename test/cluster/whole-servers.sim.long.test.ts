@@ -1,7 +1,7 @@
 import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { simulateServers } from '../harness/simulator/run/simulate-servers.js';
+import { simulateServers } from '../harness/simulator/scenarios/servers.js';
 import type { SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimServers } from '../harness/simulator/world/sim-servers.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { simulateAtomicClocks } from '../harness/simulator/run/simulate-atomic-clocks.js';
-import { simulateRoundlessReads } from '../harness/simulator/run/simulate-roundless-reads.js';
+import { simulateAtomicClocks } from '../harness/simulator/scenarios/atomic-clocks.js';
+import { simulateRoundlessReads } from '../harness/simulator/scenarios/roundless-reads.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 import type { Words } from '../redis/support/raw-redis.js';
 

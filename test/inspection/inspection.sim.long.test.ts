@@ -3,7 +3,7 @@ import { clusterActivity, clusterConnections, clusterSlowRequests } from '@memdb
 import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
-import { simulateInspection } from '../harness/simulator/run/simulate-inspection.js';
+import { simulateInspection } from '../harness/simulator/scenarios/inspection.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
-import { simulateRestarts } from '../harness/simulator/run/simulate-restarts.js';
+import { simulateRestarts } from '../harness/simulator/scenarios/restarts.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 

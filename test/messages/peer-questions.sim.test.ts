@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateQuestions } from '../harness/simulator/run/simulate-questions.js';
+import { simulateQuestions } from '../harness/simulator/scenarios/questions.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 
 test('CLIENT LIST and CLIENT KILL cover the nodes that a fault spares, and wait for no other', async (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateMemory } from '../harness/simulator/run/simulate-memory.js';
+import { simulateMemory } from '../harness/simulator/scenarios/memory.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

@@ -1,6 +1,6 @@
 import { type Client, createClient, type MemDbError } from '@memdb/client';
 import test from 'ava';
-import { simulateOverload } from '../harness/simulator/run/simulate-overload.js';
+import { simulateOverload } from '../harness/simulator/scenarios/overload.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateDistantWrites } from '../harness/simulator/run/simulate-distant-writes.js';
+import { simulateDistantWrites } from '../harness/simulator/scenarios/distant-writes.js';
 import { ZONE_NAMES } from '../harness/simulator/world/sim-zones.js';
 import { ZonesStage } from '../harness/simulator/world/zones-stage.js';
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateSlowHolders } from '../harness/simulator/run/simulate-slow-holders.js';
+import { simulateSlowHolders } from '../harness/simulator/scenarios/slow-holders.js';
 
 for (const [seed, title] of [
   'a proposer that is far from the majority loses its keys',

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateFullDisks } from '../harness/simulator/run/simulate-full-disks.js';
+import { simulateFullDisks } from '../harness/simulator/scenarios/full-disks.js';
 
 test('reads go on while all disks are full, also after expiry and restarts, and never go back', async (t) => {
   // One node; three; and four, of which a busy key's three replicas end in three ballots.

@@ -2,7 +2,7 @@ import { Role } from '@memdb/protocol';
 import test from 'ava';
 import { KeyRing, type SharedKey } from '../../src/config/key-ring.js';
 import { BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { simulateKeyRotations } from '../harness/simulator/run/simulate-key-rotations.js';
+import { simulateKeyRotations } from '../harness/simulator/scenarios/key-rotations.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';

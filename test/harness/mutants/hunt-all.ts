@@ -30,5 +30,6 @@ function line(name: string, workload: string | undefined, { caught }: Hunt): str
   const load = workload === undefined ? '' : ` of the load ${workload}`;
   if (caught === undefined) return `SURVIVED ${name} for all seeds${load}`;
   const { seed, seeds, broken } = caught;
-  return `caught ${name} after ${seeds} seeds, seed ${seed}${load}: ${broken.split('\n')[0].slice(0, TEXT_MAX)}`;
+  const how = seed === undefined ? 'by a test' : `after ${seeds} seeds, seed ${seed}${load}`;
+  return `caught ${name} ${how}: ${broken.split('\n')[0].slice(0, TEXT_MAX)}`;
 }

@@ -1,12 +1,14 @@
 import type { RunReport, SimulateOptions } from '../simulator/run/simulate.js';
 import { WorkerPool } from '../simulator/run/worker-pool.js';
 import { readCatchingSeeds, seedsToTry } from './catching-seeds.js';
+import { huntByTest } from './hunt-by-test.js';
 import { mutantOf } from './mutants.js';
 
 export interface Caught {
-  readonly seed: number;
+  /** Undefined if a test has caught it. */
+  readonly seed?: number;
   /** Seeds run until it was caught. */
-  readonly seeds: number;
+  readonly seeds?: number;
   /** The first failure that the mutant caused. */
   readonly broken: string;
 }
@@ -42,7 +44,8 @@ export async function huntMutant(
   processes: number,
   sound: BaselineRuns,
 ): Promise<Hunt> {
-  const { workload, encryption } = mutantOf(name);
+  const { workload, encryption, test } = mutantOf(name);
+  if (test !== undefined) return huntByTest(name, test);
   const pool = new WorkerPool(processes, name);
   const unsound: string[] = [];
   let caught: Caught | undefined;

@@ -47,7 +47,7 @@ async function main(args: readonly string[]): Promise<number> {
   const sound = new BaselineRuns();
   const hunt = async (name: string): Promise<Hunt> => {
     const result = await huntMutant(name, seedsMax, processes, sound);
-    if (result.caught !== undefined && values.record) recordCatchingSeed(name, result.caught.seed);
+    if (result.caught?.seed !== undefined && values.record) recordCatchingSeed(name, result.caught.seed);
     return result;
   };
   return await huntAll(chosen, hunt, console.log).finally(() => sound.close());

@@ -34,6 +34,7 @@ import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
 import { SILENCE_MUTANTS } from './mutants-silences.js';
+import { STAGED_MUTANTS } from './mutants-staged.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { TURN_MUTANTS } from './mutants-turns.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
@@ -60,6 +61,8 @@ export interface Mutant extends Edit {
   readonly also?: readonly Edit[];
   /** The load that catches it soonest. Default: drawn from the seed. */
   readonly workload?: string;
+  /** For a schedule that seeds hardly ever give: the test file that stages it, and hunts in place of the simulator. */
+  readonly test?: string;
   /** Whether the nodes must encrypt their logs. */
   readonly encryption?: true;
 }
@@ -109,6 +112,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DATABASE_MUTANTS,
   ...PROMOTION_MUTANTS,
   ...RANGE_MUTANTS,
+  ...STAGED_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

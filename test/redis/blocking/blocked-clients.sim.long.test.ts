@@ -1,6 +1,6 @@
 import test from 'ava';
-import { simulateTurns } from '../../harness/simulator/run/simulate-turns.js';
-import { simulateWakeUps } from '../../harness/simulator/run/simulate-wake-ups.js';
+import { simulateTurns } from '../../harness/simulator/scenarios/turns.js';
+import { simulateWakeUps } from '../../harness/simulator/scenarios/wake-ups.js';
 import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
 
 test('a waiter is woken when a list replaces a collection of another type in one step', async (t) => {

@@ -39,6 +39,18 @@ for (const workload of [
   });
 }
 
+for (const [workload, seed] of [
+  ['hand-overs', 2],
+  ['old-logs', 2],
+  ['slow-pages', 2],
+  ['slow-pages', 3],
+] as const)
+  test(`a scenario keeps its guarantees inside an application: npm run sim -- --workload ${workload} --seed ${seed}`, async (t) => {
+    const { broken, faults } = await simulate({ seed, workload });
+    t.deepEqual(broken, []);
+    t.is(faults.inside, 1);
+  });
+
 test('a simulated cluster keeps all its guarantees while its nodes encrypt, and change keys across power cuts', async (t) => {
   const { broken, faults } = await simulate({ seed: 1, workload: 'default-moves-inside', encryption: true });
   t.deepEqual(broken, [], 'npm run sim -- --workload default-moves-inside --seed 1 --encryption on');
