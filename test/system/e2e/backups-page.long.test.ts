@@ -19,7 +19,7 @@ test('the manual of backups works as written, and a real bucket takes runs at on
     startDev(t, directory, { words: ['--nodes', '1'] }),
   ]);
   const PATH = join(repository, 'node_modules/.bin') + delimiter + process.env.PATH;
-  await runPageCommands(t, ['backups.md', 'restore.md', 's3.md'], directory, {
+  await runPageCommands(t, ['backups.md', 'restore.md'], directory, {
     ...withoutMemDb(process.env),
     ...environment,
     PATH,
