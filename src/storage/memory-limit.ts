@@ -47,6 +47,8 @@ export class MemoryLimit {
    * half of what it frees to the writes, so that they do not wait until the whole excess is gone.
    */
   #toleratedBytes = 0;
+  /** The same for an excess that replication has left. It does not raise the bound of replication, which would then grow for ever. */
+  #grantedBytes = 0;
   #bytesMax = 0;
   /** When a write was last told to wait, and since when all have been; undefined while they go on. */
   #wait: { readonly sinceMs: number; lastMs: number } | undefined;
@@ -93,15 +95,15 @@ export class MemoryLimit {
 
   /** Whether the writes of other nodes must wait too. */
   get delaysReplication(): boolean {
-    const { compactor, clock, isReleasingPages } = this.#options;
-    const wait = this.#wait;
-    const isStarving =
-      wait !== undefined &&
-      wait.lastMs - wait.sinceMs >= YIELD_AFTER_MS &&
-      clock.monotonicMs() - wait.lastMs <= YIELD_AFTER_MS &&
-      compactor.isFreeing;
+    const { compactor, isReleasingPages } = this.#options;
     // The writes must have had their turn before replication takes the room again.
-    return isStarving || this.#exceedsBy(EXCESS_SHARE, isReleasingPages());
+    return (this.#areWritesStarving && compactor.isFreeing) || this.#exceedsBy(EXCESS_SHARE, isReleasingPages());
+  }
+
+  get #areWritesStarving(): boolean {
+    const wait = this.#wait;
+    if (wait === undefined || wait.lastMs - wait.sinceMs < YIELD_AFTER_MS) return false;
+    return this.#options.clock.monotonicMs() - wait.lastMs <= YIELD_AFTER_MS;
   }
 
   #exceedsBy(share: number, isReleasingPages: boolean): boolean {
@@ -112,8 +114,9 @@ export class MemoryLimit {
     const excess = accountedBytes() - compactor.outputBytes - (1 + share) * max;
     if (excess <= 0 || !(isReleasingPages || compactor.canFree)) return false;
     if (!compactor.isFreeing) this.#toleratedBytes = Math.max(this.#toleratedBytes, EXCESS_SHARE * max);
+    if (share === 0) return excess > Math.max(this.#toleratedBytes, this.#grantedBytes);
     // A peer sends up to a segment at a time.
-    return excess > this.#toleratedBytes + (share === 0 ? 0 : 2 * this.#options.segmentBytes());
+    return excess > this.#toleratedBytes + 2 * this.#options.segmentBytes();
   }
 
   #onNewLimit(max: number): void {
@@ -125,6 +128,8 @@ export class MemoryLimit {
   onFreed(bytes: number): void {
     const excess = this.#options.accountedBytes() + bytes - this.#bytesMax;
     this.#toleratedBytes = Math.max(0, Math.min(this.#toleratedBytes, excess) - bytes / 2);
+    const granted = bytes !== 0 && this.#areWritesStarving ? excess : Math.min(this.#grantedBytes, excess);
+    this.#grantedBytes = Math.max(0, granted - bytes / 2);
   }
 
   /** Whether live data is near the limit. In a store that evicts that is the steady state. */

@@ -60,9 +60,12 @@ test('replication waits with writes that have waited for long, until those have 
   };
   t.deepEqual(delaysAt(0), [true, false]);
   t.deepEqual(delaysAt(100), [true, true]);
-  state.accounted = 3100;
+  state.accounted -= 20;
+  limit.onFreed(20);
   t.true(limit.delaysReplication);
-  t.deepEqual(delaysAt(120), [false, false]);
+  t.deepEqual(delaysAt(120), [false, false], 'one compaction lets the writes go on, above the limit');
+  state.accounted += 11;
+  t.deepEqual(delaysAt(130), [true, false]);
 });
 
 test('replication waits for pages that are about to be freed, although they still count as live', (t) => {
