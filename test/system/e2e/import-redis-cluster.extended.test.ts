@@ -51,7 +51,7 @@ test('import reads all masters of a Redis Cluster, and fails rather than import 
     .trimEnd()
     .split('\n');
   t.deepEqual(exported.sort(), names.map((name) => JSON.stringify({ key: name, value: name })).sort());
-  t.regex((await importFrom('/1')).stderr, /SELECT is not allowed in cluster mode/);
+  t.regex((await importFrom('/1')).stderr, /SELECT is not allowed in cluster mode|DB index is out of range/);
 
   const masters = [first, second, third];
   await Promise.all(masters.map((master) => master.call('ACL', 'SETUSER', 'reader', 'on', '>secret', '~*', '+@read')));
