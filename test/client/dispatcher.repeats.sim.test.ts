@@ -70,6 +70,19 @@ test('when every way suddenly takes half a second, calls succeed, and soon witho
     t.is(db.stats.repeats, repeats);
   }));
 
+test('a set that has left a node which was only paused waits for the next one that pauses', (t) =>
+  withClient({}, async (db, cluster) => {
+    const { world, names } = cluster;
+    await db.set('key', 'old');
+    const first = await proposerOf(db, cluster, 'key');
+    for (const name of names) {
+      world.pause(name);
+      world.at(world.nowMs + (name === first ? 100 : 400), () => world.resume(name));
+    }
+    await db.set('key', 'new');
+    t.is(db.stats.repeats, 1);
+  }));
+
 test('a hundred pairs of set and get on one key end in time and in order at a distant client', (t) =>
   withClient({}, async (_, cluster) => {
     for (const name of cluster.names) cluster.world.network.link('far', name).detour(40);

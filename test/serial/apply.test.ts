@@ -10,6 +10,7 @@ import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
 import { CollectionDraft } from '../../src/serial/collections/collection-draft.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { FoundRecord } from '../../src/storage/index/found-record.js';
+import { writeOf } from '../harness/support/serial-rounds.js';
 
 const STAMPER = {
   machine: { holdsBack: () => false },
@@ -91,4 +92,15 @@ test('the first attempt of a write is refused once its follower has passed its f
     [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
     ['forgotten', 'applied', 'forgotten'],
   );
+});
+
+test('a write that another replica has forwarded late does not pass a later write of its connection', (t) => {
+  const draft = opening();
+  draft.makeFirm();
+  const attempt = (sequence: number, connection: number) => {
+    const operation = writeOf(Uint8Array.of(sequence), { sequence, sessionLow: 2, sessionHigh: connection });
+    applyOperation(draft, operation, STAMPER);
+    return operation.result.kind;
+  };
+  t.deepEqual([attempt(70, 1), attempt(60, 1), attempt(61, 2)], ['applied', 'overtaken', 'applied']);
 });

@@ -3,10 +3,12 @@ import test from 'ava';
 import { quorumOf } from '../../src/cluster/epochs/quorum.js';
 import type { QuorumRequest } from '../../src/replicas/quorum-requests.js';
 import type { ReplyError } from '../../src/requests/replies.js';
+import { Ballots } from '../../src/serial/ballots.js';
 import type { SerialContext } from '../../src/serial/round-context.js';
 import { RoundDriver } from '../../src/serial/round-driver.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
 
+const LAST_LSN = 5;
 const SET = {
   index: 0,
   members: [1, 2, 3],
@@ -18,13 +20,14 @@ const SET = {
   nextMajority: 0,
 };
 
-/** A key with three replicas, of which the first is the proposer. Its local acceptor promises at once. */
+/** A key with three replicas, of which the first is the proposer. Its local acceptor promises at once, and it cannot log a proposal. */
 class DriverFixture {
   readonly asked: string[] = [];
   readonly failed: ReplyError[] = [];
   alive = 0b111;
   roundTripMs = 0;
   readonly #timers: (() => void)[] = [];
+  readonly #ballots = new Ballots(1, 0);
   readonly #driver: RoundDriver;
 
   constructor() {
@@ -35,14 +38,9 @@ class DriverFixture {
         generation: 1,
         sets: { format: 1, ofHash: () => SET },
         lamport: { next: () => 10 },
-        store: { lastLsn: 0 },
-        ballots: {
-          markContended: () => {},
-          doubt: () => {},
-          onOutbid: () => {},
-          onOwnPrepare: () => {},
-          msUntilRivalHasFinished: () => 0,
-        },
+        store: { lastLsn: LAST_LSN },
+        ballots: this.#ballots,
+        pulls: { ensurePagesOfState: () => true, endSupersededPull: () => {}, push: () => {} },
         machine: { pauses: () => false },
         health: { isDiskStalled: () => false, fullDisksAmong: () => 0, stalledAmong: () => 0 },
         zones: { longLinkMs: 0 },
@@ -68,6 +66,8 @@ class DriverFixture {
         buildProposalWithoutPrepare: () => false,
         hasStamps: () => true,
         buildProposalAfterPrepare: () => this.asked.push('proposal'),
+        logAndReplicateProposal: () => 0,
+        draft: { head: {}, pages: [], toState: () => FRESH_SERIAL_STATE },
       },
       majorityOf: () => quorumOf(SET, Consistency.quorum),
       schedule: (driver: RoundDriver) => driver.startScheduledAttempt(),
@@ -81,6 +81,10 @@ class DriverFixture {
       },
     };
     this.#driver = new RoundDriver(context as unknown as SerialContext<RoundDriver>);
+  }
+
+  get maySkipPrepare(): boolean {
+    return this.#ballots.isNextBallotPromised(this.#driver.hash, LAST_LSN);
   }
 
   write(): void {
@@ -114,6 +118,15 @@ test('a proposer sends no Accept when less than a quorum is reachable', (t) => {
   driven.fireTimers();
   t.deepEqual(driven.asked, []);
   t.like(driven.failed, [{ code: 'unavailable', outcome: 'not-applied' }]);
+});
+
+test('a proposer that cannot log its proposal does not use the ballot that its record still promises', (t) => {
+  const driven = new DriverFixture();
+  driven.write();
+  t.true(driven.maySkipPrepare);
+  driven.answer(2, { kind: 'state', state: FRESH_SERIAL_STATE });
+  t.deepEqual(driven.asked.slice(-3), ['accept 2', 'accept 3', 'accept 1']);
+  t.false(driven.maySkipPrepare);
 });
 
 test('a round that can no longer reach a quorum restarts without waiting for a replica it did not contact', (t) => {

@@ -131,7 +131,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'unstored-ballot-used-again',
     why: 'A proposer whose disk is full makes two proposals in the same ballot.',
-    workload: 'full',
+    test: 'test/serial/round-driver.test.ts',
     file: 'dist/src/serial/round-driver.js',
     find: 'ballots.doubt(hash, store.lastLsn);',
     replace: '',

@@ -38,6 +38,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-answer-to-another-read',
     why: 'An answer to an earlier read counts for the present one.',
+    test: 'test/replicas/quorum-requests.test.ts',
     file: QUORUM_REQUESTS,
     find: 'return request?.id === id ? request : undefined;',
     replace: 'return request;',

@@ -49,7 +49,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'retry-comes-after-a-later-write',
     why: 'A write that is sent again to another replica is applied after a later one of its connection.',
-    workload: 'redis',
+    test: 'test/serial/apply.test.ts',
     file: APPLY,
     find: 'sequence !== 0 && remembered.hasLaterWriteOfConnection(operation)',
     replace: 'false',

@@ -16,7 +16,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'floor-lets-old-versions-in',
     why: 'A version of a purged key is stored although it is at or below the purge watermark.',
-    workload: 'purge',
+    test: 'test/storage/purge.test.ts',
     file: 'dist/src/storage/index/watermarks.js',
     find: 'return counter < watermark || (counter === watermark && node <= this.nodes[partition]);',
     replace: 'return false;',
