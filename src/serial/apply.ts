@@ -148,15 +148,16 @@ function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation, { t
 }
 
 /**
- * A predecessor whose id the key may have dropped cannot be repeated, so nothing waits for it. But its first attempt may still be on
- * its way, so the key refuses that from now on.
+ * A predecessor whose id the key may have dropped cannot be repeated, so nothing waits for it. But one that the key refuses as too
+ * old comes again with a new id.
  */
 function isAheadOfPredecessor({ head, remembered, failedIds }: ProposalDraft, operation: SerialOperation): boolean {
   const { follows } = operation.terms;
-  if (follows <= head.forgotten) return false;
-  if (failedIds.hasPredecessorOf(operation) || remembered.find(operation, follows) !== -1) return false;
-  if (follows > head.forgottenRetries) return true;
-  head.forgotten = follows;
+  if (follows === 0 || failedIds.hasPredecessorOf(operation) || remembered.find(operation, follows) !== -1)
+    return false;
+  if (follows > head.forgottenRetries || follows <= head.forgotten) return true;
+  // Only a repeat can have passed the first attempt of its predecessor. This refuses older ids of all other clients too.
+  if (operation.isElsewhere) head.forgotten = follows;
   return false;
 }
 

@@ -75,7 +75,8 @@ test('a non-Paxos write that a Paxos round built on is not reapplied on retry, e
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);
 });
 
-test('the first attempt of a write is refused once its follower has passed its forgotten repeat', (t) => {
+/** A key that has dropped the ids up to 70, and a function that gives it the attempts of one client. */
+function busyKey() {
   const draft = opening();
   draft.makeFirm();
   draft.head.forgottenRetries = 70;
@@ -88,9 +89,28 @@ test('the first attempt of a write is refused once its follower has passed its f
     if (operation.result.kind !== 'applied') draft.failedIds.onDecided(operation);
     return operation.result.kind;
   };
+  return { head: draft.head, attempt };
+}
+
+test('the first attempt of a write is refused once its follower has passed its forgotten repeat', (t) => {
+  const { attempt } = busyKey();
   t.deepEqual(
     [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
     ['forgotten', 'applied', 'forgotten'],
+  );
+});
+
+test('a first attempt whose predecessor is forgotten does not make other ids too old', (t) => {
+  const { attempt } = busyKey();
+  t.deepEqual([attempt(80, 60, false), attempt(50, 0, false)], ['applied', 'applied']);
+});
+
+test('a write waits for a predecessor that is refused as too old, and comes again with a new id', (t) => {
+  const { head, attempt } = busyKey();
+  head.forgotten = 65;
+  t.deepEqual(
+    [attempt(60, 0, false), attempt(80, 60, false), attempt(81, 0, false), attempt(80, 81, false)],
+    ['forgotten', 'early', 'applied', 'applied'],
   );
 });
 

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { withClient } from '../client/support/client-stage.js';
+import { clientOn, withClient } from '../client/support/client-stage.js';
 
 const SERIAL = { consistency: 'serial' } as const;
 const FORMAT_7 = new Map(['n1', 'n2', 'n3'].map((name) => [name, 7]));
@@ -37,4 +37,17 @@ test('writes to many keys of an atomic database need no retry, although it drops
     const { retries } = db.stats;
     await Promise.all(Array.from({ length: 2400 }, (_, at) => atomic.set(`key-${at % 1200}`, `${at}`)));
     t.is(db.stats.retries, retries);
+  }));
+
+test('the burst of one client does not make the ids of another too old', (t) =>
+  withClient({ hasUsualFuel: true }, async (db, cluster) => {
+    const other = await clientOn(cluster, 'other');
+    const burst = (client: typeof db, name: string) =>
+      Array.from({ length: 2400 }, (_, at) => client.database(16).set(`${name}-${at % 1200}`, `${at}`));
+    await db.database(16).set('first', 'value');
+    await Promise.all(burst(db, 'a'));
+    const { retries } = other.stats;
+    await Promise.all(burst(other, 'b'));
+    t.is(other.stats.retries, retries);
+    await other.close();
   }));
