@@ -115,8 +115,12 @@ export class MemoryLimit {
     if (excess <= 0 || !(isReleasingPages || compactor.canFree)) return false;
     if (!compactor.isFreeing) this.#toleratedBytes = Math.max(this.#toleratedBytes, EXCESS_SHARE * max);
     if (share === 0) return excess > Math.max(this.#toleratedBytes, this.#grantedBytes);
-    // A peer sends up to a segment at a time.
-    return excess > this.#toleratedBytes + 2 * this.#options.segmentBytes();
+    return excess > this.#replicationSlackBytes;
+  }
+
+  /** A peer sends up to a segment at a time. */
+  get #replicationSlackBytes(): number {
+    return this.#toleratedBytes + 2 * this.#options.segmentBytes();
   }
 
   #onNewLimit(max: number): void {
@@ -128,7 +132,9 @@ export class MemoryLimit {
   onFreed(bytes: number): void {
     const excess = this.#options.accountedBytes() + bytes - this.#bytesMax;
     this.#toleratedBytes = Math.max(0, Math.min(this.#toleratedBytes, excess) - bytes / 2);
-    const granted = bytes !== 0 && this.#areWritesStarving ? excess : Math.min(this.#grantedBytes, excess);
+    // Beyond the bound of replication only the writes themselves can raise the excess.
+    const mayRaise = this.#grantedBytes <= EXCESS_SHARE * this.#bytesMax + this.#replicationSlackBytes;
+    const granted = bytes !== 0 && mayRaise && this.#areWritesStarving ? excess : Math.min(this.#grantedBytes, excess);
     this.#grantedBytes = Math.max(0, granted - bytes / 2);
   }
 

@@ -68,6 +68,20 @@ test('replication waits with writes that have waited for long, until those have 
   t.deepEqual(delaysAt(130), [true, false]);
 });
 
+test('writes that are larger than what a compaction frees do not raise the memory for ever', (t) => {
+  const { state, limit } = limitOf(3250, 2500);
+  let [writes, peak] = [0, 0];
+  for (state.nowMs = 0; state.nowMs < 30_000; state.nowMs += 20) {
+    if (!limit.delaysWrites) [writes, state.accounted] = [writes + 1, state.accounted + 40];
+    peak = Math.max(peak, state.accounted);
+    if (state.nowMs % 60 !== 0) continue;
+    state.accounted -= 10;
+    limit.onFreed(10);
+  }
+  t.true(peak <= 3200 + 100 + 20 + 2 * 40, `${peak}`);
+  t.true(writes > 100);
+});
+
 test('replication waits for pages that are about to be freed, although they still count as live', (t) => {
   const { state, compactor, limit } = limitOf(3600, 3600);
   Object.assign(compactor, { canFree: false, isFreeing: false });
