@@ -56,6 +56,8 @@ export class StalePages {
   tick(nowMs: number): void {
     const { store, pulls, isProposing } = this.#options;
     const max = store.bounds.memoryBytesMax;
+    // A review holds up replication, which needs its turn between two of them.
+    if (store.pages.underReview.size !== 0) this.#nextMs = nowMs + PAUSE_MS;
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
     if (store.liveBytes < SHORT_OF_MEMORY_SHARE * max) return;
     store.pages.unpinLeftOvers();
@@ -64,7 +66,6 @@ export class StalePages {
     if (waitingBytes < WAITING_SHARE_MIN * max) return;
     this.#nextMs = nowMs + PAUSE_MS;
     for (const { hash } of waiting) {
-      if (store.pages.underReview.has(hash)) continue;
       store.pages.underReview.add(hash);
       // One replica could fill the memory with pages before a slower one has answered.
       if (!isProposing(hash)) pulls.awaitingRoom.add(hash);
