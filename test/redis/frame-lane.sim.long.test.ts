@@ -68,25 +68,31 @@ test('a script that the proposer lacks, a long transaction and long replies keep
   ]);
 });
 
-test('a frame whose id has grown too old on its way is sent again, and keeps its place', async (t) => {
-  const stage = await stageInDatabase16();
-  const { head, remembered } = (stage.cluster.node('n1').replication as ReplicationComponents).serial.coordinator
-    .proposer.draft;
-  const find = remembered.find.bind(remembered);
-  let lookUps = 0;
-  remembered.find = (operation, sequence) => {
-    if (lookUps++ === 0) head.forgotten = head.forgottenRetries = operation.sequence;
-    return find(operation, sequence);
-  };
-  const counts = [1, 2, 3, 4, 5, 6];
-  const replies = counts.map(() => stage.send('n2', [['INCR', 'count']]));
-  await stage.until(() => replies.every(({ length }) => length === 1));
-  t.deepEqual(
-    replies.flat(),
-    counts.map((count) => `:${count}\r\n`),
-  );
-  t.true(lookUps > 1);
-});
+for (const [what, ballast] of [
+  ['a frame', ''],
+  ['a long transaction', 'x'.repeat(200_000)],
+])
+  test(`${what} whose id has grown too old on its way is sent again, and keeps its place`, async (t) => {
+    const stage = await stageInDatabase16();
+    const { head, remembered } = (stage.cluster.node('n1').replication as ReplicationComponents).serial.coordinator
+      .proposer.draft;
+    const find = remembered.find.bind(remembered);
+    let lookUps = 0;
+    remembered.find = (operation, sequence) => {
+      if (lookUps++ === 0) head.forgotten = head.forgottenRetries = operation.sequence;
+      return find(operation, sequence);
+    };
+    const counts = [1, 2, 3, 4, 5, 6];
+    const replies = counts.map(() =>
+      stage.send('n2', [['EVAL', 'return redis.call("INCR", KEYS[1])', '1', 'count', ballast]]),
+    );
+    await stage.until(() => replies.every(({ length }) => length === 1));
+    t.deepEqual(
+      replies.flat(),
+      counts.map((count) => `:${count}\r\n`),
+    );
+    t.true(lookUps > 1);
+  });
 
 test('WATCH notices a write that travels in its frame', async (t) => {
   const stage = await stageInDatabase16();

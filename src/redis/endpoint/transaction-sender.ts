@@ -192,8 +192,8 @@ export class TransactionSender implements TransactionSource {
 
   onFrameFailed(error: MemDbError): void {
     if (this.#awaitsVoidFrames) return;
-    // The frame's id had grown too old on its way. Its transactions have not run, and the next frame takes them.
-    if (error.code === 'operation-forgotten' && error.outcome === 'not-applied') return;
+    // The next frame takes its transactions.
+    if (hadTooOldId(error)) return;
     // By themselves, reads need no disk.
     if (error.code === 'storage-full' && error.outcome !== 'unknown') this.#retry = 'alone';
     if (this.#retry === 'alone') return;
@@ -282,10 +282,12 @@ export class TransactionSender implements TransactionSource {
     const encode = typeof receiver === 'number' ? undefined : receiver.encodeWhole;
     this.#retry = 'none';
     this.#state = 'paused';
-    const outcome = await sendAlone(encode, isWrite, bytes).catch((error: unknown) => {
-      if (error instanceof MemDbError) return error;
-      throw error;
-    });
+    const send = (): Promise<CommandsReply | MemDbError> =>
+      sendAlone(encode, isWrite, bytes).catch((error: unknown) => {
+        if (!(error instanceof MemDbError)) throw error;
+        return hadTooOldId(error) ? send() : error;
+      });
+    const outcome = await send();
     const transaction = this.#takeOldest();
     if (!(outcome instanceof Error)) transaction.onEnded?.(undefined);
     if (outcome instanceof Error) this.#fail(transaction, outcome);
@@ -297,6 +299,11 @@ export class TransactionSender implements TransactionSource {
     this.#state = 'free';
     this.#dropAnswered();
   }
+}
+
+/** Whether the id of an operation had grown too old on its way, so that nothing of it has run. */
+function hadTooOldId({ code, outcome }: MemDbError): boolean {
+  return code === 'operation-forgotten' && outcome === 'not-applied';
 }
 
 export function errorOfStatus(status: number): MemDbError {
