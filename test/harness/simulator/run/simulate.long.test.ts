@@ -52,7 +52,12 @@ for (const [workload, seed] of [
   });
 
 test('a simulated cluster keeps all its guarantees while its nodes encrypt, and change keys across power cuts', async (t) => {
-  const { broken, faults } = await simulate({ seed: 1, workload: 'default-moves-inside', encryption: true });
-  t.deepEqual(broken, [], 'npm run sim -- --workload default-moves-inside --seed 1 --encryption on');
-  t.true(faults['conversion-cut'] > 0);
+  let cuts = 0;
+  // Not every seed cuts the power in the middle of a conversion.
+  for (let seed = 1; seed <= 8 && cuts === 0; seed++) {
+    const { broken, faults } = await simulate({ seed, workload: 'default-moves-inside', encryption: true });
+    t.deepEqual(broken, [], `npm run sim -- --workload default-moves-inside --seed ${seed} --encryption on`);
+    cuts += faults['conversion-cut'] ?? 0;
+  }
+  t.true(cuts > 0);
 });
