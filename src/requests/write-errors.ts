@@ -18,7 +18,7 @@ export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet):
   const missing = set.members.filter((_, at) => (among & ~reachable & (1 << at)) !== 0);
   return refusal(
     'unavailable',
-    `${bitCount(reachable & among)} of ${bitCount(among)} replicas of this key can be reached and ${needed} are needed; start the others (node ${missing.join(', node ')}), or use consistency "one" where the operation has it`,
+    `${bitCount(reachable & among)} of ${bitCount(among)} replicas of this key can be reached and ${needed} are needed; start the others (node ${missing.join(', node ')}), or use a lower consistency if the call has one; a write to a serial key always needs a majority`,
   );
 }
 

@@ -38,11 +38,11 @@ export function registerKeysCommand(program: Command, context: CliContext): void
     .option('--prefix <text>', 'only keys that begin so')
     .option(
       '--long',
-      'also their type, size, elements and expiry; of the main store, which is database 0, unless --database names another',
+      'also their type, size, elements and expiry; of the main store, unless --database names a database',
     )
     .option(
       '--sorted',
-      'in the order of their bytes, which builds an index; of the main store, which is database 0, unless --database names another',
+      'in the order of their bytes, which builds an index; of the main store, unless --database names a database',
     )
     .addOption(sortedOption('--start <key>', 'from this key on'))
     .addOption(sortedOption('--end <key>', 'only below this key'))
