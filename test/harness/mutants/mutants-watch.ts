@@ -143,7 +143,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-shares-a-read-under-way',
     why: 'A watcher is answered from a read that began before its request, and may see a key go back.',
-    workload: 'watch-cuts',
+    test: 'test/watch/watch-loop.test.ts',
     ...LATE_WATCHERS_SHARE,
   },
   {
