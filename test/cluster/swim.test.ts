@@ -3,7 +3,13 @@ import { MEMBERS_MAX } from '../../src/cluster/gossip/limits.js';
 import type { SwimAction, SwimMessage } from '../../src/cluster/gossip/message.js';
 import { Swim } from '../../src/cluster/gossip/swim.js';
 import type { LivenessClaim, Member } from '../../src/cluster/links/member.js';
-import { FORGET_DEAD_AFTER_MS, INDIRECT_PROBE_TIMEOUT_MS, ROUND_MS, TICK_MS } from '../../src/cluster/links/timing.js';
+import {
+  CONTACT_DEAD_INTERVAL_MS,
+  FORGET_DEAD_AFTER_MS,
+  INDIRECT_PROBE_TIMEOUT_MS,
+  ROUND_MS,
+  TICK_MS,
+} from '../../src/cluster/links/timing.js';
 import { startOf } from '../harness/simulator/world/gossip-world.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 
@@ -235,6 +241,18 @@ test('a leaving node announces it, and is neither probed nor suspected', (t) => 
   t.is(alone.held('n2')?.state, 'left');
   alone.swim.merge([startOf('n2', 2, 0)]);
   t.is(alone.held('n2')?.state, 'alive');
+});
+
+test('a dead member is contacted now and then, since it may live behind a partition', (t) => {
+  const alone = new LoneNode(['n2']);
+  alone.run(50 * ROUND_MS);
+  t.is(alone.held('n2')?.state, 'dead');
+  alone.sent.length = 0;
+  alone.run(CONTACT_DEAD_INTERVAL_MS);
+  t.deepEqual(
+    alone.sent.map(({ to, message }) => [to, message.kind]),
+    [['n2', 'exchange']],
+  );
 });
 
 test('dead nodes are forgotten after a day and not learned again, except for members of the topology', (t) => {

@@ -54,6 +54,24 @@ async function subscriberAt({ world }: RedisStage, channel: string): Promise<Red
   return subscriber;
 }
 
+test('an orderly stop does not excuse a later run of that node, which has published without a link and crashed', async (t) => {
+  const stage = new RedisStage({ nodes: 4 });
+  const { world, cluster } = stage;
+  const subscriber = await subscriberAt(stage, 'news');
+  cluster.shutDown('n3');
+  // Another node would relay the message.
+  for (const name of ['n2', 'n3', 'n4']) world.cut('n1', name);
+  cluster.start(['n3']);
+  await world.play(world.nowMs + 100);
+  t.deepEqual([await stage.call('n3', ['PUBLISH', 'news', 'missed']), subscriber.isClosed], [[':0\r\n'], false]);
+  cluster.crash('n3');
+  world.heal();
+  cluster.start(['n3']);
+  cluster.awaitReady();
+  await world.play(world.nowMs + 100);
+  t.true(subscriber.isClosed);
+});
+
 test('below format 4 an orderly stop closes the subscribers of the other nodes', async (t) => {
   const stage = new RedisStage({ nodes: 3, formats: new Map([['n2', 3]]) });
   const subscriber = await subscriberAt(stage, 'news');

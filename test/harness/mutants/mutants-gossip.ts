@@ -97,7 +97,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
     file: SWIM,
     find: 'if (dead.length > 0)',
     replace: 'if (false)',
-    workload,
+    test: 'test/cluster/swim.test.ts',
   },
   {
     name: 'contact-is-not-told-all',

@@ -31,7 +31,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'unseen-run-is-forgiven',
     why: 'After an orderly stop, any later run of a node counts as the next one.',
-    workload: 'restarts',
+    test: 'test/messages/broker.sim.long.test.ts',
     file: BROKER,
     find: 'this.#isFinished(publisher.uuid, publisher.generation - 1)',
     replace: 'true',

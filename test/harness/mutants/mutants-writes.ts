@@ -39,6 +39,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'superseded-counts-as-stored',
     why: 'A replica that answers "superseded" to a write counts as one that stored it.',
+    test: 'test/keys/writes.superseded.sim.test.ts',
     file: COORDINATOR,
     find: 'queue.recordRefusal(slot, at, counter);',
     replace: '',
