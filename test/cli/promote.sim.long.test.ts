@@ -181,7 +181,8 @@ test.serial('remove takes several dead nodes, and fences none while every partit
   t.deepEqual(lostKeys(), []);
 });
 
-for (const seed of [9, 11])
+// In the last one, emptied machines of the old side become all replicas of a lock.
+for (const seed of [9, 11, 984162270])
   test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
     t.deepEqual((await simulatePromotions({ seed })).broken, []);
   });

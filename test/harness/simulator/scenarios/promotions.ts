@@ -160,6 +160,8 @@ class Run extends ClientRun {
     );
     await this.settle(load.stop());
     await this.settle(load.check(db, base, loss));
+    // Emptied machines of the old side are members again, and may be all replicas of a key.
+    this.#sever(this.#oldSide, ['operator'], false);
     await this.settle(this.#neighbours.check(db, base, loss, this.#preview));
     this.#checkNodes();
   }

@@ -83,8 +83,9 @@ export class PromotedNeighbours {
   async #checkLockIsListed(): Promise<void> {
     const held = Number((await this.#shop.get('lock')) !== undefined);
     const { client } = operatorOptions(this.#cluster, this.#ports, 10_000);
-    const { locks } = await clusterLocks(client, Buffer.from('shop:'));
+    const { locks, missing } = await clusterLocks(client, Buffer.from('shop:'));
     await client.close();
+    for (const { node, reason } of missing) this.#fail(`node ${node} lists no locks: ${reason}`);
     if (locks.length !== held) this.#fail(`${locks.length} locks are listed, and ${held} held`);
   }
 
