@@ -181,8 +181,9 @@ test.serial('remove takes several dead nodes, and fences none while every partit
   t.deepEqual(lostKeys(), []);
 });
 
-// In the last one, emptied machines of the old side become all replicas of a lock.
-for (const seed of [9, 11, 984162270])
+// In 984162270, emptied machines of the old side become all replicas of a lock.
+// In 1374804867, a range that must fail has the correlation of another client's write.
+for (const seed of [9, 11, 984162270, 1374804867])
   test.serial(`a promotion at a random moment keeps its promises, seed ${seed}`, async (t) => {
     t.deepEqual((await simulatePromotions({ seed })).broken, []);
   });

@@ -1,8 +1,9 @@
 import { Consistency, Flag, isFenced, Opcode, partitionOfHash } from '@memdb/protocol';
 import { isQuorum, quorumOf } from '../../../../src/cluster/epochs/quorum.js';
-import { Replies } from '../../../../src/requests/replies.js';
+import { Replies, type ReplyTarget } from '../../../../src/requests/replies.js';
 import type { Request } from '../../../../src/requests/request.js';
 import { Operations } from '../../../../src/server/operations.js';
+import { Session } from '../../../../src/server/session.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { RecordedLine } from '../world/sim-telemetry.js';
 
@@ -26,8 +27,13 @@ interface Call {
 
 /** By the replication components of a node. */
 const watched: WeakMap<object, { readonly watch: AnswerWatch; readonly name: string }> = new WeakMap();
-/** By the output of a connection, and by correlation. */
+/** By `outputOf` a target, and by correlation. */
 const calls: WeakMap<object, Map<number, Call>> = new WeakMap();
+
+/** What all targets that share their correlations have in common. A connection borrows its buffer from a pool. */
+function outputOf({ session, out }: ReplyTarget): object {
+  return session instanceof Session && session.out === out ? session : out;
+}
 
 /**
  * Checks that sound keys answer. Once faults have stood still for `STILL_MS`, a call below `all` succeeds if its node is connected with a
@@ -119,8 +125,9 @@ for (const method of ['run', 'runSerially', 'runCounter'] as const) {
     const { watch, name = '' } = watched.get(this.prefetchTarget ?? this) ?? {};
     const { target, correlation } = request;
     const call = watch?.begin(name, request);
-    if (call === undefined) calls.get(target.out)?.delete(correlation);
-    else calls.set(target.out, (calls.get(target.out) ?? new Map<number, Call>()).set(correlation, call));
+    const output = outputOf(target);
+    if (call === undefined) calls.get(output)?.delete(correlation);
+    else calls.set(output, (calls.get(output) ?? new Map<number, Call>()).set(correlation, call));
     run.call(this, request, further as never);
     if (call !== undefined) call.hash = request.keyValue.hash;
   };
@@ -133,7 +140,7 @@ Replies.prototype.noteError = function (target, code) {
   noteError.call(this, target, code);
 };
 Replies.prototype.begin = function (target, opcode, flags, correlation, bodyBytes) {
-  const open = calls.get(target.out);
+  const open = calls.get(outputOf(target));
   const call = open?.get(correlation);
   open?.delete(correlation);
   if (call !== undefined && (flags & Flag.error) !== 0 && FAILURES.has(lastCode)) call.watch.onFailure(call, lastCode);
