@@ -7,7 +7,14 @@ import type { BrokenPromises } from './broken-promise.js';
 import type { EpochWatch } from './epoch-watch.js';
 import { type HashedKey, hashedKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
-import { type HeldVersion, nextReplicasOf, type ReplicaVersion, replicasOf, versionAt } from './replica-versions.js';
+import {
+  type HeldVersion,
+  isPlainVersionOnDisk,
+  nextReplicasOf,
+  type ReplicaVersion,
+  replicasOf,
+  versionAt,
+} from './replica-versions.js';
 
 /** A version that was returned to a client, in an acknowledgement or a read. */
 export interface Promised {
@@ -145,7 +152,7 @@ export class CustodyWatch {
     if (this.#options.forgets || hashed === undefined) return;
     const { names } = this.#cluster;
     const versions = names.map((name) => versionAt(this.#world, this.#cluster, name, hashed));
-    if (!versions.some((version) => this.#holds(version, promised))) this.#add(key, what, 0, 1, versions);
+    if (!versions.some((version) => this.#holds(key, version, promised))) this.#add(key, what, 0, 1, versions);
   }
 
   readonly #step = (): void => {
@@ -238,7 +245,7 @@ export class CustodyWatch {
       const hashed = this.#hashed(key);
       if (hashed === undefined) continue;
       const version = versionAt(this.#world, this.#cluster, name, hashed);
-      if (this.#holds(version, promised)) continue;
+      if (this.#holds(key, version, promised)) continue;
       // A purged Paxos state is below a watermark of its own. A later promise leaves a record without any stamp.
       const purgedBelow = this.#cluster.node(name).store?.partitionVersions.watermarkOf(partition).serial?.counter ?? 0;
       if (promised.isSerial === true && promised.stamp.counter < purgedBelow) continue;
@@ -290,7 +297,7 @@ export class CustodyWatch {
     const { name, partition, versions } = leaving;
     for (const [key, { stamp, expires }] of versions) {
       const replicas = replicasOf(this.#world, this.#cluster, key, topology);
-      const lacking = replicas.find((version) => !this.#holds(version, { stamp, isAbsent: expires }));
+      const lacking = replicas.find((version) => !this.#holds(key, version, { stamp, isAbsent: expires }));
       if (lacking === undefined) continue;
       const what = `${name} has dropped partition ${partition} with @${stampText(stamp)}, which an owner lacks`;
       this.#broken.add(`${what}: ${textOf(lacking)}`, key);
@@ -299,7 +306,7 @@ export class CustodyWatch {
 
   #check(key: string, promised: Promised, versions: readonly ReplicaVersion[], needsAll: boolean, what: string): void {
     const needed = needsAll ? versions.length : Math.floor(versions.length / 2) + 1;
-    const holders = versions.filter((version) => this.#holds(version, promised)).length;
+    const holders = versions.filter((version) => this.#holds(key, version, promised)).length;
     if (holders >= needed || versions.length === 0) return;
     this.#add(key, `${what} @${stampText(promised.stamp)} stands`, holders, needed, versions);
   }
@@ -310,15 +317,16 @@ export class CustodyWatch {
   }
 
   /** Whether a node holds a version durably, or a newer one. */
-  #holds(version: ReplicaVersion, { stamp, isAbsent, isSerial }: Promised): boolean {
+  #holds(key: string, version: ReplicaVersion, { stamp, isAbsent, isSerial }: Promised): boolean {
     if (version === 'down' || this.#world.disk(version.node).isDamaged) return true;
     const order = orderOf(version.stamp, stamp);
     if (order > 0 || (order === 0 && (version.durable || isSerial === true))) return true;
     const hasNone = version.text() === undefined;
     // The stamp may be a purge watermark.
     if (isAbsent && (version.expires || hasNone)) return true;
-    // Only durable values are evicted, and the deletion keeps their stamp.
-    return order === 0 && this.#options.evicts && hasNone;
+    if (order !== 0 || !hasNone) return false;
+    // The deletion of an evicted or expired value keeps its stamp, and may not be durable yet. Only durable values are evicted.
+    return this.#options.evicts || isPlainVersionOnDisk(this.#world, this.#cluster, version.node, key, stamp);
   }
 
   #hashed(key: string): HashedKey | undefined {
