@@ -20,7 +20,7 @@ test('given a source file, the runner selects the tests named after it, or else 
       'test/system/e2e/export-import.long.test.ts',
     ),
   );
-  t.deepEqual(quick('src/watch/watch-loop.ts'), quick('test/watch'));
+  t.deepEqual(quick('src/watch/watch-reads.ts'), quick('test/watch'));
 });
 
 test('the runner names the tests of a source file that it leaves out', (t) => {
