@@ -190,7 +190,8 @@ export class LoadApplications {
       this.#room.checkRefusals();
     }
     void watch?.return();
-    if (victim !== undefined) cluster.start([victim]);
+    // A node that had flipped bits is started again by that fault.
+    if (victim !== undefined && !world.isRunning(victim)) cluster.start([victim]);
     cluster.awaitReady();
     this.activity.outages_of_applications++;
   }
