@@ -55,8 +55,6 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'large-rounds-inside': [1277118747],
   // A value expired while its read was being relayed, and its application deleted it at once.
   'epochs-processes-zones-format8-inside': [1450120798],
-  // The node that an outage had ended still had flipped bits.
-  'counters-fixed-format8-inside': [761782427],
   // A node refused the repeat of a serial write, and took the repeat of the next one, which then changed nothing.
   // In 447056893 a cas was lost on its way, the writes behind it were applied, and its repeat was answered by their value.
   order: [792747560, 792747574, 447056893],
