@@ -82,7 +82,7 @@ function commonHandshakeOptions(node: NodeState, { uuid, generation, bootNonce }
   const features = (options.features ?? FEATURES_KNOWN) & ~(options.disk === undefined ? 0 : Feature.diskless);
   return {
     clusterId: node.topology?.clusterId ?? new Uint8Array(16),
-    features: features | featuresOfFormat(highestAllowedFormatVersion(options.config)),
+    features: (features | featuresOfFormat(highestAllowedFormatVersion(options.config))) >>> 0,
     random: (bytes: Uint8Array) => options.random.fill(bytes),
     keyAgreement: options.keyAgreement,
     identity: parseUuid(uuid),
