@@ -104,7 +104,7 @@ export class RunningCluster {
     const node = spawn(process.execPath, [memdb, ...words], { stdio: 'ignore', detached: true });
     while (find().pid === null) {
       if (node.exitCode !== null) {
-        throw new Error(`node${place} does not start; see why with: npx memdb ${words.join(' ')}`);
+        throw new Error(`node${place} does not start; see why with: npx --no-install memdb ${words.join(' ')}`);
       }
       await delay(lookMs);
     }

@@ -119,13 +119,13 @@ test('the commands that memdb dev suggests name only nodes that are still member
     redisUrl: 'redis://r',
     manager: null,
   };
-  const text = clusterReadyMessage({ ...cluster, nodes }, '.memdb', 'npx memdb');
-  t.regex(text, /npx memdb app create shop/);
+  const text = clusterReadyMessage({ ...cluster, nodes }, '.memdb', 'npx --no-install memdb');
+  t.regex(text, /npx --no-install memdb app create shop/);
   t.regex(text, /^MemDB serves: 3 nodes, data in \.memdb\n/);
   t.notRegex(text, /node3|null/);
-  t.regex(text, /npx memdb kill 40\n {2}npx memdb dev start 4\n/);
+  t.regex(text, /npx --no-install memdb kill 40\n {2}npx --no-install memdb dev start 4\n/);
   t.regex(
-    clusterReadyMessage({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'),
+    clusterReadyMessage({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx --no-install memdb'),
     /^MemDB serves: 1 node,/,
   );
 });
@@ -133,7 +133,7 @@ test('the commands that memdb dev suggests name only nodes that are still member
 test('suggested commands use npx only if it would run this program, not a registry package', (t) => {
   const name = (environment: object, folder: string): string =>
     commandName({ environment, isDirectory: (path: string) => path === folder } as unknown as CliIo);
-  t.is(name({ npm_execpath: 'npm-cli.js' }, ''), 'npx memdb');
-  t.is(name({}, 'node_modules/@memdb'), 'npx memdb');
+  t.is(name({ npm_execpath: 'npm-cli.js' }, ''), 'npx --no-install memdb');
+  t.is(name({}, 'node_modules/@memdb'), 'npx --no-install memdb');
   t.is(name({}, 'node_modules'), 'memdb');
 });

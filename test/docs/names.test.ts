@@ -44,7 +44,13 @@ test('the classes, methods and constants that the design pages name are in the c
 
 test('the command lines in pages use existing commands and options', async (t) => {
   const program = await commandLine();
-  checkQuoted(t, /(?:^ *|`|npx |sudo |-- )memdb ([a-z][^`#|;)\n]*)/gm, (line) => accepts(program, line.split(/ +/)));
+  checkQuoted(t, /(?:^ *|`|--no-install |sudo |-- )memdb ([a-z][^`#|;)\n]*)/gm, (line) =>
+    accepts(program, line.split(/ +/)),
+  );
+});
+
+test('no page has npx run memdb in a way that can fetch the unrelated package of that name', (t) => {
+  checkQuoted(t, /npx ((?:-\S+ )*)memdb/g, (options) => options === '--no-install ');
 });
 
 test('the fine points of the help belong to existing commands, and name existing options', async (t) => {

@@ -4,13 +4,10 @@ import { shellWord } from '../../terminal/text-table.js';
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
 import { clusterPortOf, type DevNodePlan, portMax, redisPortOf, sentinelPortOf } from './dev-plan.js';
 
-/**
- * The command to show in advice for running this program. `npx memdb` is suggested only where it resolves to this
- * program; elsewhere it would fetch an unrelated package.
- */
+/** The command to show in advice for running this program. Without `--no-install`, npx may fetch an unrelated package. */
 export function commandName(io: CliIo): string {
   const isLocal = io.environment.npm_execpath !== undefined || io.isDirectory('node_modules/@memdb');
-  return isLocal ? 'npx memdb' : 'memdb';
+  return isLocal ? 'npx --no-install memdb' : 'memdb';
 }
 
 /** The `--data` option for a suggested `memdb dev` command; empty for the default directory. */

@@ -11,7 +11,7 @@ const moving = (index: number): string => block('guide/other-clients#move-from-r
 export const firstDay: string = `for host in 10.0.0.{1..3}; do machine $host $host/24; done
 get() { curl --silent --show-error --fail --noproxy '*' --cacert ca.pem "$1"; }
 as_shop() (set -a; . ./shop.env; NODE_EXTRA_CA_CERTS=ca.pem FORCE_COLOR=0 exec timeout 60 "$@")
-npx() { "$@"; }
+npx() { shift; "$@"; }
 export no_proxy=$(echo 10.0.0.{1..9} | tr ' ' ,)
 ${production('prepare-the-cluster')}
 ${production('start-the-nodes')}
@@ -44,7 +44,7 @@ echo 127.0.0.1 old >> /etc/hosts
 redis-server --bind 127.0.0.1 --repl-diskless-sync-delay 0 > old.log &
 eventually redis-cli -n 3 SET moved yes
 ${moving(0)}
-${moving(1).replace('npx ', '').replace('shop', 'trial')} > import.log 2>&1 &
+${moving(1).replace('npx --no-install ', '').replace('shop', 'trial')} > import.log 2>&1 &
 eventually grep 'in step with' import.log
 ${moving(2).replace('shop', 'trial')}
 kill -INT $! && wait $!
