@@ -56,8 +56,6 @@ export class Engine {
     this.#open = new OpenCollections({
       writer: this.#writer,
       nowMs: Date.now,
-      mayJournal: () => true,
-      hasBuckets: () => true,
       newSeed: () => 'any seed',
       memoryPressure: () => 0,
       journalBytesMax: () => Number.POSITIVE_INFINITY,

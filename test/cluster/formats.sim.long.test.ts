@@ -1,7 +1,7 @@
 import { encodeTopology, formatOf, MemDbError } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
-import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST, FORMAT_OLDEST } from '../../src/model/cluster-format.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
@@ -15,7 +15,7 @@ const REFUSAL = /The cluster has format \d, and .* offers only format \d\. .*ver
 /** Three initial members and a spare fourth node. The `older` ones offer only the first format. */
 function running(seed: number, older: readonly string[], initialMembers = INITIAL_MEMBERS) {
   const world = new SimWorld(seed);
-  const formats = new Map(older.map((name) => [name, FORMAT_FIRST]));
+  const formats = new Map(older.map((name) => [name, FORMAT_OLDEST]));
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: initialMembers.length, formats });
   cluster.start(initialMembers);
   cluster.awaitReady(initialMembers);
@@ -32,7 +32,7 @@ function running(seed: number, older: readonly string[], initialMembers = INITIA
     },
     switches: (names = initialMembers, ms = 5000) =>
       until(() => names.every((name) => formatAt(name) === FORMAT_HIGHEST), ms),
-    staysInFirst: () => !until(() => formatOf(cluster.topology ?? { settings: [] }) !== FORMAT_FIRST, LONG_MS),
+    staysInFirst: () => !until(() => formatOf(cluster.topology ?? { settings: [] }) !== FORMAT_OLDEST, LONG_MS),
   };
 }
 
@@ -54,7 +54,7 @@ test('a new cluster starts with the highest format version that all initial memb
     const { cluster } = running(1, older);
     const { topology } = cluster;
     t.is(topology?.epoch, 1);
-    const offered = older.includes('n1') ? FORMAT_FIRST : FORMAT_HIGHEST;
+    const offered = older.includes('n1') ? FORMAT_OLDEST : FORMAT_HIGHEST;
     t.like(cluster.node('n1').status(), { formats: { known: FORMAT_HIGHEST, offered } });
     t.deepEqual(
       topology?.settings,
@@ -100,7 +100,7 @@ test('an unreachable node blocks a format upgrade until it returns or is removed
 test('a joining node that supports only the oldest format version keeps the cluster from upgrading its format', (t) => {
   const run = running(4, ['n2']);
   const { cluster, until } = run;
-  run.restart('n4', FORMAT_FIRST);
+  run.restart('n4', FORMAT_OLDEST);
   t.true(until(() => cluster.node('n1').topology?.pending !== undefined));
   t.is(cluster.node('n1').reconfigurer?.submit({ kind: 'pause' }, false), undefined);
   cluster.crash('n2');
@@ -130,7 +130,7 @@ test('if the last node is upgraded during a network partition, the cluster forma
 
 test('a node of an older format cannot join until it is upgraded', (t) => {
   const run = running(6, []);
-  run.restart('n4', FORMAT_FIRST);
+  run.restart('n4', FORMAT_OLDEST);
   ends(t, run, 'n4', 'unsupported-version');
   t.is(run.cluster.topology?.epoch, 1);
   run.restart('n4', FORMAT_HIGHEST);
@@ -141,7 +141,7 @@ test('a cluster format upgrade drops the queued join request of an older node, a
   const run = running(17, ['n3']);
   const { cluster, until } = run;
   cluster.crash('n3');
-  run.restart('n4', FORMAT_FIRST);
+  run.restart('n4', FORMAT_OLDEST);
   t.true(until(() => cluster.node('n1').reconfigurer?.waiting.length === 1));
   run.restart('n3', FORMAT_HIGHEST);
   t.true(run.switches());
@@ -159,7 +159,7 @@ test('a node that is downgraded during a cluster format upgrade stays disconnect
     world.cut('n1', other);
     world.reset('n1', other);
   }
-  run.restart('n3', FORMAT_FIRST);
+  run.restart('n3', FORMAT_OLDEST);
   cluster.awaitReady(['n2', 'n3']);
   t.is(cluster.topology?.epoch, 1);
   const session = new SimSession(cluster);
@@ -169,7 +169,7 @@ test('a node that is downgraded during a cluster format upgrade stays disconnect
   ends(t, run, 'n3', 'duplicate-node');
   world.heal();
   t.true(run.switches(['n1', 'n2']));
-  run.restart('n3', FORMAT_FIRST);
+  run.restart('n3', FORMAT_OLDEST);
   ends(t, run, 'n3', 'duplicate-node');
   run.restart('n3', FORMAT_HIGHEST);
   cluster.awaitReady();
@@ -179,7 +179,7 @@ test('a node that is downgraded during a cluster format upgrade stays disconnect
 
 test('a node exits when its log or a peer shows a newer cluster format version than it supports', (t) => {
   const alone = running(9, [], ['n1']);
-  alone.restart('n1', FORMAT_FIRST);
+  alone.restart('n1', FORMAT_OLDEST);
   ends(t, alone, 'n1', 'unsupported-version');
 
   const run = running(9, []);

@@ -46,7 +46,7 @@ test('a new proposer finds all of a list after each round, in every phase of a c
   // The model is never written or undone.
   const [model, first] = [0, 1].map(() => new OneKey(writer.reader, Entry.absent()));
   for (const keys of [model, first]) keys.edit('', CollectionType.list, (tree) => tree.insertAt(0, 'first'));
-  replica.accept(writeWhole(first, writer, true), writer);
+  replica.accept(writeWhole(first, writer), writer);
   let journalling = new Journalling(open(replica.root as Collection, writer.reader), 0, 4096);
   const seen = { ends: 0, deathsInCheckpoint: 0, deathsBetween: 0 };
   for (let round = 0; round < 700; round++) {
@@ -91,5 +91,5 @@ test('a checkpoint can read the pages that it has just written, also those too l
   const writer = new Replica().newWriter();
   const keys = emptyDatabase(writer.reader, '');
   for (const name of 'abcdef') keys.setString(name.repeat(4096), 'value', 7);
-  t.like(writeWhole(keys, writer, true), { facts: { keys: 6, dueMs: 7 } });
+  t.like(writeWhole(keys, writer), { facts: { keys: 6, dueMs: 7 } });
 });

@@ -76,8 +76,6 @@ export class DatabaseProposer {
     this.collections = new OpenCollections({
       writer: this.writer,
       nowMs: () => this.nowMs,
-      mayJournal: () => true,
-      hasBuckets: () => this.hasBuckets,
       newSeed: () => replica.names.next().slice(2, 10),
       memoryPressure: () => Number(this.isShortOfMemory),
       journalBytesMax: () => Number.POSITIVE_INFINITY,

@@ -4,7 +4,7 @@ import test from 'ava';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
 import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
-import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST, FORMAT_OLDEST } from '../../src/model/cluster-format.js';
 
 const initialMember = {
   uuid: '00000000-0000-4000-8000-000000000001',
@@ -16,15 +16,15 @@ const initialMember = {
 };
 const first = composeFirstEpoch(new Uint8Array(16), [initialMember], { partitions: 8, replicationFactor: 3 }, 5);
 
-test('replica sets take their format version from the cluster configuration, with 1 as the default', (t) => {
+test('replica sets take their format version from the cluster configuration', (t) => {
   const sets = new ReplicaSets(first, 1);
-  t.is(sets.format, FORMAT_FIRST);
+  t.is(sets.format, FORMAT_OLDEST);
   sets.update(withSetting(first, FORMAT_SETTING, String(FORMAT_HIGHEST)));
   t.is(sets.format, FORMAT_HIGHEST);
 });
 
 test('the features that two nodes negotiate correspond to the lower of their format versions', (t) => {
-  t.is(formatOfFeatures(FEATURES_KNOWN), FORMAT_FIRST);
+  t.is(formatOfFeatures(FEATURES_KNOWN), 1);
   t.is(formatOfFeatures(featuresOfFormat(FORMAT_HIGHEST)), FORMAT_HIGHEST);
   for (let one = 1; one <= 9; one++) {
     for (let other = 1; other <= 9; other++) {

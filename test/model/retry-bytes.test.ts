@@ -21,7 +21,7 @@ const journalled = fc.tuple(fc.array(fc.nat(200)), fc.constantFrom('', 'a secret
   ([levels, seed, dueMs]): Collection => ({
     ...{ type: CollectionType.database, bytes: 1, top: undefined, base: NAME },
     levels: levels.map((names) => NAME.repeat(names)),
-    facts: { ...NO_FACTS, seed, dueMs, keys: dueMs, nextPosition: dueMs },
+    facts: { ...NO_FACTS, seed, dueMs, keys: dueMs },
   }),
 );
 const fieldTimes = fc.constantFrom({}, { fieldTimes: { firstMs: 1e12, lastMs: 0 } });

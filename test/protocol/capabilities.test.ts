@@ -1,20 +1,20 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { capabilitiesOf } from '@memdb/protocol';
 import test from 'ava';
-import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST, FORMAT_OLDEST } from '../../src/model/cluster-format.js';
 
-test('a format has the capabilities of all earlier ones, and an unknown one has none', (t) => {
+test('the highest format has all capabilities, and the oldest served one and an unknown one have none', (t) => {
   t.false(Object.values(capabilitiesOf(0)).includes(true));
-  t.like(capabilitiesOf(3), { streamedProposals: true, collections: true, journals: false });
+  t.false(Object.values(capabilitiesOf(FORMAT_OLDEST)).includes(true));
   t.false(Object.values(capabilitiesOf(FORMAT_HIGHEST)).includes(false));
 });
 
-test('no code but that for old formats compares the format with that of a release', (t) => {
+test('no code but that for old data compares the format with that of a release', (t) => {
   const files = readdirSync('src', { recursive: true, encoding: 'utf8' }).filter(
-    (file) => file.endsWith('.ts') && !file.includes('old-format'),
+    (file) => file.endsWith('.ts') && !file.includes('old-data'),
   );
   t.deepEqual(
-    files.filter((file) => / [<>]=? FORMAT_(?!FIRST|HIGHEST)/.test(readFileSync(`src/${file}`, 'utf8'))),
+    files.filter((file) => / [<>]=? FORMAT_(?!HIGHEST)/.test(readFileSync(`src/${file}`, 'utf8'))),
     [],
   );
 });

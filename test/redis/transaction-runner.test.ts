@@ -3,7 +3,6 @@ import { Entry, STRING_TYPE } from '../../src/collections/entry.js';
 import type { CallFacts } from '../../src/collections/executor.js';
 import { OneKey } from '../../src/collections/one-key.js';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
-import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import { findCommand } from '../../src/redis/commands/table.js';
 import { TransactionRunner, type TransactionRuntime } from '../../src/redis/proposer/transaction-runner.js';
 
@@ -21,7 +20,7 @@ class CountedString extends Entry {
 
 function runOnLongString(commands: readonly string[][]) {
   const entry = new CountedString(STRING_TYPE, '', undefined, VALUE.length, 0);
-  const facts = { key: 'k', database: 0, format: FORMAT_HIGHEST, nowMs: 1, valueBytesMax: 2 ** 23 } as CallFacts;
+  const facts = { key: 'k', database: 0, nowMs: 1, valueBytesMax: 2 ** 23 } as CallFacts;
   const runtime = { find: findCommand } as TransactionRuntime;
   const runner = new TransactionRunner(new OneKey(new PageReader(NO_PAGES), entry), facts, runtime, false);
   const replies = runner.run(commands.map(([name, ...args]) => ({ name, args })));

@@ -12,7 +12,6 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
-import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../../src/model/cluster-format.js';
 import { highestKnownOperationSequence } from '../../../src/model/purge-rules.js';
 import type { SerialOperation } from '../../../src/serial/operation.js';
 import { LoneProposer, operationOf, writeOf } from '../support/serial-rounds.js';
@@ -28,8 +27,6 @@ import type { Model } from './explore.js';
  * so its coordinator retries it as a round.
  */
 export interface OperationsRules {
-  /** The cluster's format version. */
-  readonly format: number;
   /** When the first round adopts a plain version, it records the stamp as an operation id. */
   readonly isAdoptedNamed: boolean;
   /** A state remembers the ids of applied operations. */
@@ -47,7 +44,6 @@ export interface OperationsRules {
 }
 
 export const OPERATIONS_RULES: OperationsRules = {
-  format: FORMAT_WITH_STREAMED_PROPOSALS,
   isAdoptedNamed: true,
   areIdsKept: true,
   isForgettingKept: true,
@@ -88,8 +84,7 @@ const B: Uint8Array = Buffer.from('b');
 const PLAIN_STAMP = { counter: 3, node: 1 };
 const PLAIN_ID: OperationId = operationIdOfStamp(PLAIN_STAMP);
 const FLOOD: readonly Uint8Array[] = Array.from({ length: SERIAL_OPERATIONS_MIN + 1 }, () => A);
-/** By format. */
-const PROPOSERS: readonly LoneProposer[] = [0, 1, 2].map((format) => new LoneProposer(format));
+const PROPOSER: LoneProposer = new LoneProposer();
 
 export function operationsModel(rules: OperationsRules): Model {
   const names = new Map<string, number>();
@@ -125,7 +120,7 @@ function brokenOf(name: string, { effects, outcome }: Operation): string | undef
 function begin(rules: OperationsRules, isAdopted: boolean, sequence: number): State {
   const plain = { ...FRESH_SERIAL_STATE, content: SerialContent.value, stamp: PLAIN_STAMP, value: A };
   const found = isAdopted ? plain : { ...FRESH_SERIAL_STATE, stamp: PLAIN_STAMP };
-  const adopted = PROPOSERS[rules.format].propose(found, operationOf('settle'));
+  const adopted = PROPOSER.propose(found, operationOf('settle'));
   // Changes the stamp too, or a later round would record it as an operation id.
   const key = rules.isAdoptedNamed ? adopted : { ...adopted, operations: NO_OPERATIONS, stamp: adopted.accepted };
   return {
@@ -181,7 +176,6 @@ function next(rules: OperationsRules, state: State, to: To): void {
   if (deletions > 0) {
     const deleted = others(undefined);
     to({ ...state, key: deleted, deletions: deletions - 1 }, 'it is deleted');
-    if (rules.format < FORMAT_WITH_STREAMED_PROPOSALS) return;
     const bound = highestKnownOperationSequence(
       fillSerialHead(new SerialHead(), deleted),
       viewOf(deleted.operations),
@@ -204,7 +198,7 @@ function decide(rules: OperationsRules, base: SerialState, operation: SerialOper
   if (isRepeated) operation.onTriedElsewhere();
   const isPurged = base.accepted.counter === 0;
   const found = isPurged ? { ...base, forgotten: 0 } : base;
-  const state = PROPOSERS[rules.format].propose(found, operation, isPurged ? base.forgotten : 0);
+  const state = PROPOSER.propose(found, operation, isPurged ? base.forgotten : 0);
   const outcome = outcomeOf(operation, isRepeated);
   // A round also stamps the absence of a purged key.
   const isApplied = operation.isWrite && operation.result.kind === 'applied';

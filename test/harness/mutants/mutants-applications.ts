@@ -20,7 +20,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'missed-usage-report-is-ignored',
     why: 'A node that has missed a report of what applications use does not ask for a whole one.',
-    workload: 'default-copysets-format7-inside',
+    workload: 'default-copysets-inside',
     file: 'dist/src/applications/application-usage.js',
     find: 'this.#missed.add(member);',
     replace: ';',

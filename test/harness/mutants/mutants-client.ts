@@ -152,7 +152,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-node-without-margin',
     why: "A node removes a holder after the bare lease, though the holder's clock may be slower.",
-    workload: 'locks-format6',
+    workload: 'locks',
     file: 'dist/src/server/locks/timed-line.js',
     find: 'Math.max(endMs, nowMs + leaseMs * LAST_CHANCE_SHARE)',
     replace: 'endMs - leaseMs * 0.2',
@@ -160,7 +160,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-node-misses-renewal',
     why: 'A node goes on timing a ticket whose nonce has changed.',
-    workload: 'locks-format6',
+    workload: 'locks',
     file: 'dist/src/server/locks/timed-line.js',
     find: 'known?.nonce === nonce ? known',
     replace: 'known ? Object.assign(known, { nonce })',
@@ -168,7 +168,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-times-only-the-first',
     why: 'A node times every waiter only from its turn, so each dead call costs a lease.',
-    workload: 'locks-format6',
+    workload: 'locks',
     file: 'dist/src/server/locks/timed-line.js',
     find: 'place === 0 || tag !== undefined',
     replace: 'place === 0',
@@ -176,7 +176,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-times-older-waiters',
     why: 'A node expects signs of life from the waiters of release 0.5.0.',
-    workload: 'locks-format6',
+    workload: 'locks',
     file: 'dist/src/server/locks/timed-line.js',
     find: 'place === 0 || tag !== undefined',
     replace: 'true',
@@ -184,7 +184,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-forgotten-at-restart',
     why: 'A node does not time the locks that it has recovered.',
-    workload: 'locks-format6',
+    workload: 'locks',
     file: 'dist/src/server/locks/lock-keeper.js',
     find: 'this.#reviewChanges();',
     replace: 'store.changedLocks.take();',
@@ -192,7 +192,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-waiters-unreported',
     why: 'A client gives no signs of life for its waiters.',
-    workload: 'locks-format6',
+    workload: 'locks',
     file: `${CLIENT}/locks/waiter.js`,
     find: 'host.reports.add(this);',
     replace: ';',

@@ -174,14 +174,6 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     ],
   },
   {
-    name: 'rename-deletes-a-changed-source',
-    why: 'RENAME deletes its source although that was written after the copy.',
-    workload: 'redis-collections-format3',
-    file: 'dist/src/redis/commands/old-format/move-unclaimed.js',
-    find: "condition: { kind: 'stamp', stamp },",
-    replace: "condition: { kind: 'present' },",
-  },
-  {
     name: 'claim-is-not-checked',
     why: 'Two renames take one key at once, and both delete it.',
     file: 'dist/src/serial/collections/claims.js',

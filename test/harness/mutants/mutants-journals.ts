@@ -1,7 +1,6 @@
 import type { Mutant } from './mutants.js';
 
 const DATABASE = 'dist/src/collections/atomic-database.js';
-const TREE_KEYS = 'dist/src/collections/old-format/tree-keys.js';
 const EXECUTOR = 'dist/src/redis/proposer/executor.js';
 const JOURNALLING = 'dist/src/collections/journalling.js';
 
@@ -9,7 +8,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'journal-lacks-deletions',
     why: 'The deletion of a key of an atomic database gets no record in the journal.',
-    workload: 'atomic-format4',
+    workload: 'atomic',
     file: DATABASE,
     find: 'out.byte(DatabaseRecord.deletion).sized(name);',
     replace: ';',
@@ -41,30 +40,6 @@ const PLANTED: readonly Mutant[] = [
     file: JOURNALLING,
     find: 'held += writer.pages[at].name;',
     replace: ';',
-  },
-  {
-    name: 'checkpoint-skips-rewritten-keys',
-    why: 'A checkpoint leaves out the keys that were written again after it began.',
-    workload: 'atomic-format4',
-    file: TREE_KEYS,
-    find: 'key.frozenEntry = last;',
-    replace: ';',
-  },
-  {
-    name: 'deleted-keys-are-closed-early',
-    why: 'A checkpoint closes a deleted key while the old tree, which has it, still serves.',
-    workload: 'atomic-format4',
-    file: TREE_KEYS,
-    find: '!entry.exists && position !== 0',
-    replace: 'false',
-  },
-  {
-    name: 'unwritten-keys-are-closed',
-    why: 'Open keys are dropped for memory although the checkpoint in progress has yet to write them.',
-    workload: 'atomic-format4',
-    file: TREE_KEYS,
-    find: '(this.#frozen ?? this.#changes).generation',
-    replace: 'this.#changes.generation',
   },
   {
     name: 'patches-outlive-their-piece',
@@ -111,7 +86,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'frame-needs-no-baton',
     why: 'A frame runs although the one before it in its connection has not run to its end.',
-    workload: 'shared-connections-format5',
+    workload: 'shared-connections',
     file: 'dist/src/collections/batons.js',
     find: 'this.#left.take(name) === true',
     replace: 'true',
@@ -135,7 +110,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'frames-end-in-any-order',
     why: 'A connection gets the replies of a frame for the transactions of the one before it.',
-    workload: 'shared-connections-format5',
+    workload: 'shared-connections',
     file: 'dist/src/redis/endpoint/frame-lane.js',
     find: 'this.#ordered.push(frame);',
     replace: ';',

@@ -11,7 +11,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'copyset-changed-at-once',
     why: 'A node fetches all partitions of its new copyset before it drops those of the old one.',
-    workload: 'moves-copysets-format6',
+    workload: 'moves-copysets',
     file: 'dist/src/cluster/reconfiguration/steps.js',
     find: 'if (moved === moves.length)',
     replace: 'if (true)',
@@ -19,7 +19,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'step-forgets-former-replicas',
     why: 'After a step the old replicas drop their partitions without handing them over.',
-    workload: 'moves-copysets-format6',
+    workload: 'moves-copysets',
     file: 'dist/src/cluster/reconfiguration/epoch-transitions.js',
     find: 'const connecting = { ...stepped,',
     replace: 'const connecting = { ...stepped, former: [],',

@@ -109,8 +109,8 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A proposer does not record the version that it adopts, so the previous proposer reapplies its operations.',
     workload: 'short-lived-redis',
     file: PROPOSER,
-    find: 'else if (this.#supportsStreamedProposals)',
-    replace: 'else if (false)',
+    find: 'draft.remembered.addVersion(head.stampCounter, head.stampNode);',
+    replace: ';',
   },
   {
     name: 'unanswered-ids-dropped',

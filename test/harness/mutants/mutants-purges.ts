@@ -110,8 +110,8 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'A purged key has the same stamp as before its first write, so WATCH misses a set and a delete.',
     workload: 'counterexamples',
     file: 'dist/src/serial/proposer.js',
-    find: 'isCompact && head.content === SerialContent.never &&',
-    replace: 'false &&',
+    find: 'head.content === SerialContent.never && round.namespace',
+    replace: 'false && round.namespace',
   },
   {
     name: 'eviction-of-a-newer-serial-value',

@@ -40,7 +40,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-skips-folder-of-dead-name',
     why: 'A folder is left out because its first name proves dead, although a replica has skipped the others.',
-    workload: 'ordered-fixed-format7-outside',
+    workload: 'ordered-fixed-outside',
     file: 'dist/src/keys/ranges/range-page.js',
     find: 'else if (row.hasSkipped)',
     replace: 'else if (false)',
@@ -48,7 +48,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-from-a-minority',
     why: 'A page is merged as soon as one node has listed.',
-    workload: 'ordered-fixed-format7-outside',
+    workload: 'ordered-fixed-outside',
     file: 'dist/src/keys/ranges/ranges.js',
     find: 'cover.setWithoutQuorum(asks, isListed) === undefined',
     replace: 'asks.some(isListed)',
@@ -56,7 +56,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-from-an-unfinished-tree',
     why: 'A replica lists from a tree that is still being filled.',
-    workload: 'ordered-fixed-format7-outside',
+    workload: 'ordered-fixed-outside',
     file: REPLICA,
     find: 'tree?.isComplete !== true',
     replace: 'tree === undefined',
@@ -64,7 +64,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'hint-unlists-a-live-name',
     why: 'A late hint takes a name out of the tree that has been written again.',
-    workload: 'ordered-fixed-format7-outside',
+    workload: 'ordered-fixed-outside',
     file: REPLICA,
     find: '!isDead || compareStamps(found.counter, found.node, counter, node) > 0',
     replace: 'false',
@@ -72,7 +72,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'write-does-not-relist',
     why: 'A name that was unlisted stays so when its key is written again.',
-    workload: 'ordered-fixed-format7-outside',
+    workload: 'ordered-fixed-outside',
     file: NAMES,
     find: 'goneMs !== NEVER_EXPIRES && goneMs <= this.#unlistedUpToMs',
     replace: 'false',
@@ -80,7 +80,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge-leaves-the-name',
     why: 'A tree keeps the names of records that are purged or have moved away.',
-    workload: 'ordered-fixed-format7-outside',
+    workload: 'ordered-fixed-outside',
     file: 'dist/src/storage/index/key-directory.js',
     find: 'this.listener?.onErased(',
     replace: 'undefined?.onErased(',
@@ -112,7 +112,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'atomic-tree-misses-new-keys',
     why: 'The tree of an atomic database hears only of the keys that go.',
-    workload: 'transactions-fixed-format7-outside',
+    workload: 'transactions-fixed-outside',
     file: 'dist/src/collections/database-keys.js',
     find: 'if (to.exists !== from.exists) keys.order',
     replace: 'if (!to.exists) keys.order',

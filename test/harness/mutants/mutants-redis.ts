@@ -71,14 +71,6 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     replace: "const { stamp } = this.#facts; if (isPresent === 0) return keys.get('') === undefined;",
   },
   {
-    name: 'exec-replaces-any-absence',
-    why: 'EXEC stores its result although the watched key was set and deleted while it ran.',
-    workload: 'redis',
-    file: 'dist/src/redis/old-format/compare-and-set.js',
-    find: 'content.value === undefined && !isWatched',
-    replace: 'content.value === undefined',
-  },
-  {
     name: 'script-is-not-announced',
     why: 'A forwarded call names its script by SHA-1, and the proposer has it only by chance.',
     workload: 'functions',

@@ -105,7 +105,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     why: 'A key keeps nothing by which a repeated change could be answered.',
     workload: 'late-copies',
     file: 'dist/src/serial/apply.js',
-    find: 'operation.isFromClient && repeats',
-    replace: 'false',
+    find: 'if (operation.isFromClient) {',
+    replace: 'if (false) {',
   },
 ];

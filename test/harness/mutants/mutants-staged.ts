@@ -51,14 +51,6 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     replace: "'hold'",
   },
   {
-    name: 'closed-key-loses-its-use',
-    why: 'A database of format 4 forgets when a key was used as it closes that key.',
-    test: 'test/collections/old-format/tree-keys.test.ts',
-    file: 'dist/src/collections/old-format/tree-keys.js',
-    find: 'this.#earlierUses.set(name, usedMs);',
-    replace: ';',
-  },
-  {
     name: 'conversion-outgrows-the-log',
     why: 'A round of a conversion writes all long values of a bucket.',
     test: 'test/collections/atomic-database.test.ts',
@@ -72,14 +64,6 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     test: 'test/storage/snapshot-sessions.test.ts',
     file: 'dist/src/storage/store.js',
     find: 'this.syncedLsn < this.#log.replacedAtLsn',
-    replace: 'false',
-  },
-  {
-    name: 'old-format-counts-no-hops',
-    why: 'Below format 5, two replicas send an operation back and forth.',
-    test: 'test/serial/unrelayed-rule.test.ts',
-    file: 'dist/src/serial/old-format/unrelayed-rule.js',
-    find: 'hopsOf(operation.target) >= HOPS_MAX',
     replace: 'false',
   },
   {

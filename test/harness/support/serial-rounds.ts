@@ -2,7 +2,7 @@ import { Namespace, type OperationId, SERIAL_OPERATIONS_MIN, type SerialState } 
 import { NO_PAGES, PageReader } from '../../../src/collections/page-reader.js';
 import { PageWriter } from '../../../src/collections/page-writer.js';
 import { Condition, Effect, Expiry, Returns } from '../../../src/model/change.js';
-import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { LamportClock } from '../../../src/model/lamport-clock.js';
 import { CollectionDraft } from '../../../src/serial/collections/collection-draft.js';
 import { OperationIdRetention } from '../../../src/serial/id-retention.js';
@@ -38,11 +38,11 @@ export class LoneProposer {
   readonly #lamport: LamportClock = new LamportClock({ start: 0, lease: (_, done) => done(), nowMs: () => 0 });
   readonly #proposer: Proposer;
 
-  constructor(format: number = FORMAT_WITH_STREAMED_PROPOSALS) {
+  constructor() {
     const options = {
       self: 1,
       generation: 1,
-      sets: { format },
+      sets: { format: FORMAT_HIGHEST },
       store: { found: { head: {} } },
       lamport: this.#lamport,
       turn: { wallMs: 0 },

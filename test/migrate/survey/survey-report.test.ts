@@ -1,10 +1,8 @@
 import test from 'ava';
 import { DEFAULT_LIMITS } from '../../../src/cli/commands/import-dry-run.js';
 import { addressIn } from '../../../src/migrate/key-address.js';
-import { featuresOfFormat } from '../../../src/migrate/known-commands.js';
 import { Survey } from '../../../src/migrate/survey/survey.js';
 import { surveyReport } from '../../../src/migrate/survey/survey-report.js';
-import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
 import { DatabaseRange } from '../../../src/model/database-range.js';
 
 function reportOn(names: string, survey = new Survey(DEFAULT_LIMITS)) {
@@ -13,8 +11,6 @@ function reportOn(names: string, survey = new Survey(DEFAULT_LIMITS)) {
     survey,
     commands,
     range: DatabaseRange.ALL,
-    features: featuresOfFormat(FORMAT_HIGHEST),
-    format: FORMAT_HIGHEST,
     eviction: undefined,
   })[0];
 }

@@ -198,7 +198,7 @@ export class FaultPlan {
     const kinds = this.kinds.filter((kind) => kind !== 'mixed-versions');
     if (kinds.length > 0)
       world.repeat(random, this.#options.intervalMs, untilMs, () => this.#inject(random.pick(kinds)));
-    for (const _ of this.#options.older.features) {
+    for (const _ of this.#options.older.names) {
       const delayMs = random.between(UPGRADES_FROM, UPGRADES_UNTIL) * (untilMs - world.nowMs);
       this.#later(delayMs, () => this.#inject('mixed-versions'));
     }

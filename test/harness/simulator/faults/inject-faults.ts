@@ -1,5 +1,4 @@
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
-import { BrokenPromises } from '../checks/broken-promise.js';
 import { Journal } from '../checks/journal.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import { BitRot } from './bit-rot.js';
@@ -15,14 +14,7 @@ export function injectFaults(
 ): readonly FaultKind[] {
   const { world } = cluster;
   const journal = new Journal(world, false);
-  const formats = {
-    first: FORMAT_HIGHEST,
-    upgrades: false,
-    formatMin: FORMAT_HIGHEST,
-    isMixed: false,
-    hasProcesses: false,
-  };
-  const older = new OlderNodes(world, cluster.names, members, formats, new BrokenPromises(world));
+  const older = new OlderNodes(world, cluster.names, members, { first: FORMAT_HIGHEST, upgrades: false });
   const bitRot = new BitRot(world, cluster, journal);
   const plan = new FaultPlan(
     world,

@@ -133,7 +133,6 @@ export class Judge {
       await world.play(world.nowMs + SETTLE_MS);
     }
     // A node that plays an older release may lack the feature.
-    if (cluster.members.some((name) => cluster.isOlder(name))) return;
     for (const follower of this.#stage.followers) follower.checkAgreement(cluster.members, 'at the end');
   }
 

@@ -5,8 +5,6 @@ import { simulate } from './simulate.js';
 /** Regression seeds and near misses, by load. */
 const KEPT: Readonly<Record<string, readonly number[]>> = {
   collections: [6],
-  // Megabytes could not move in time at the lowest `transfer.rate`.
-  'atomic-eviction-format4': [993000009, 993000021],
   // The simulator undid a flipped bit in memory that another segment had taken over.
   groups: [8],
   // In 128 the pages of a database were freed before its slow script began, which ended the node.

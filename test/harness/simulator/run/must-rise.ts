@@ -99,10 +99,5 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   copysets: ['copysets_split', 'copysets_merged', 'rebalances', 'further_steps', 'whole_rows_moved'],
   processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],
   zones: ['cross_zone_bytes_total from=a to=b'],
-  upgrade1: ['upgraded_amid_load'],
-  upgrade2: ['upgraded_amid_load'],
-  upgrade3: ['upgraded_amid_load'],
-  upgrade5: ['upgraded_amid_load'],
-  upgrade6: ['upgraded_amid_load'],
-  upgrade7: ['upgraded_amid_load'],
+  upgrade8: ['upgraded_amid_load'],
 };

@@ -15,7 +15,7 @@ for (const workload of [
   'old-logs',
   'slow-pages',
   'atomic-reads-outside',
-  'shared-connections-format5',
+  'shared-connections-format8',
   'batons',
   'contest',
   'pipelines',

@@ -113,7 +113,6 @@ export class SimCluster {
   readonly #ports: Map<string, SimPorts> = new Map();
   /** Nodes that lost their disk. They no longer act as initial members. */
   readonly #wiped: Set<string> = new Set();
-  readonly #older: Set<string> = new Set();
   readonly #keyChanges: KeyChanges | undefined;
 
   constructor(world: SimWorld, options: SimClusterOptions) {
@@ -166,11 +165,6 @@ export class SimCluster {
     return !this.world.isRunning(name) && this.#options.isRetired?.(name) === true;
   }
 
-  /** Whether the node's current process lacks features. */
-  isOlder(name: string): boolean {
-    return this.#older.has(name);
-  }
-
   /** The name of the node with this member number. */
   nameOf(member: number): string | undefined {
     return this.names.find((name) => this.node(name).number === member);
@@ -199,8 +193,6 @@ export class SimCluster {
       const { durability } = this;
       const versions = this.#options.protocolVersions?.[name];
       const features = this.#options.features?.get(name);
-      if (features === undefined) this.#older.delete(name);
-      else this.#older.add(name);
       let hasExited = false;
       const node: Node = createNode({
         ...ports,
