@@ -2,6 +2,8 @@
 const FIRST_FORMATS = {
   /** A plain write is never seen again after it was overwritten: a repeat takes a round, and only an unseen write gets a second stamp. */
   writesOnce: 9,
+  /** A serial state says whether only plain writes have made its value, and the policy `lru` then evicts it. */
+  plainValues: 9,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

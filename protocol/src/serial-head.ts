@@ -33,7 +33,10 @@ const HAS_EXPIRY_FLAG = 16;
 const DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG = 32;
 const HAS_BASE_VERSION_FLAG = 64;
 const HAS_DROPPED_RETRY_BOUND_FLAG = 128;
-const CONTENT_KIND_MASK = 0xf00;
+const CONTENT_KIND_MASK = 0x300;
+/** Flag of an encoded Paxos state: only plain writes have made its value. It needs cluster format 9. */
+const IS_PLAIN_VALUE_FLAG = 0x400;
+const UNUSED_FLAGS = 0x800;
 /**
  * Flag of an encoded Paxos state: it uses cluster format 2, which allows the flags for base, retries and next ballot.
  */
@@ -72,6 +75,7 @@ export class SerialHead {
   isVote = false;
   content: number = SerialContent.never;
   hasRoot = false;
+  isPlainValue = false;
   stampCounter = 0;
   stampNode = 0;
   expiresAtMs = 0;
@@ -103,6 +107,7 @@ export class SerialHead {
     this.isCompact = (flags & FORMAT_2_FLAG) !== 0;
     this.content = (flags & CONTENT_KIND_MASK) >> 8;
     this.hasRoot = (flags & HAS_COLLECTION_ROOT_FLAG) !== 0;
+    this.isPlainValue = (flags & IS_PLAIN_VALUE_FLAG) !== 0;
     this.operations = word >>> 16;
     let at = start + SERIAL_FIXED_BYTES + ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES);
     const hasStamp = (flags & HAS_STAMP_FLAG) !== 0;
@@ -236,6 +241,7 @@ export class SerialHead {
     if (this.expiresAtMs !== 0) flags |= HAS_EXPIRY_FLAG;
     if (this.replies.length !== 0) flags |= HAS_REPLIES_FLAG;
     if (!this.isCompact) return flags;
+    if (this.isPlainValue && this.content === SerialContent.value) flags |= IS_PLAIN_VALUE_FLAG;
     if (this.forgottenRetries !== forgotten) flags |= HAS_DROPPED_RETRY_BOUND_FLAG;
     return flags | FORMAT_2_FLAG | (this.baseContent === NO_BASE ? 0 : HAS_BASE_VERSION_FLAG);
   }
@@ -287,7 +293,7 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   if (counter === 0 && view.getUint32(start + 4, true) !== 0) return false;
   const valueAt = start + serialValueOffset(view, start);
   const isValue = serialContent(view, start) === SerialContent.value;
-  if (valueAt > end || (!isValue && (flags & HAS_EXPIRY_FLAG) !== 0)) return false;
+  if (valueAt > end || (!isValue && (flags & (HAS_EXPIRY_FLAG | IS_PLAIN_VALUE_FLAG)) !== 0)) return false;
   if (
     (flags & HAS_COLLECTION_ROOT_FLAG) === 0
       ? !isValue && valueAt !== end
@@ -317,7 +323,7 @@ function isWellFormedCollectionRoot(view: DataView, start: number, end: number):
 }
 
 function areValidFlags(flags: number, counter: number): boolean {
-  if ((flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone) return false;
+  if ((flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone || (flags & UNUSED_FLAGS) !== 0) return false;
   if ((flags & HAS_DROPPED_ID_BOUND_FLAG) !== 0 && (flags & DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG) !== 0) return false;
   if ((flags & HAS_PROMISE_FLAG) !== 0 && (flags & PROMISES_NEXT_BALLOT_FLAG) !== 0) return false;
   const compactOnly =
@@ -325,6 +331,7 @@ function areValidFlags(flags: number, counter: number): boolean {
     HAS_DROPPED_RETRY_BOUND_FLAG |
     PROMISES_NEXT_BALLOT_FLAG |
     HAS_COLLECTION_ROOT_FLAG |
+    IS_PLAIN_VALUE_FLAG |
     HAS_REPLIES_FLAG;
   if ((flags & FORMAT_2_FLAG) === 0 && (flags & compactOnly) !== 0) return false;
   return counter !== 0 || (flags & (IS_VOTE_FLAG | FORMAT_2_FLAG)) === 0;
@@ -364,6 +371,10 @@ export function serialExpiresAtMs(view: DataView, start: number, limit: number =
 /** Whether the proposal in the encoded Paxos state at `start` counts as this acceptor's vote. Hot path. */
 export function serialIsVote(view: DataView, start: number): boolean {
   return (view.getUint8(start) & IS_VOTE_FLAG) !== 0;
+}
+/** Whether only plain writes have made the value of the encoded Paxos state at `start`. Hot path. */
+export function serialIsPlainValue(view: DataView, start: number): boolean {
+  return (view.getUint16(start, true) & IS_PLAIN_VALUE_FLAG) !== 0;
 }
 /** Whether the value of the encoded Paxos state at `start` is the root of a collection's tree. Hot path. */
 export function serialHasRoot(view: DataView, start: number): boolean {

@@ -64,6 +64,8 @@ export interface SerialState {
    * retries.
    */
   readonly hasRoot?: boolean | undefined;
+  /** Whether only plain writes have made the value, so that the policy `lru` may evict it. */
+  readonly isPlainValue?: boolean | undefined;
   /** If the value is a string: the encoded replies to `operations` that are kept for retries. */
   readonly replies?: Uint8Array | undefined;
 }
@@ -97,6 +99,7 @@ export function fillSerialHead(head: SerialHead, state: SerialState): SerialHead
   head.isVote = state.isVote;
   head.content = state.content;
   head.hasRoot = state.hasRoot === true;
+  head.isPlainValue = state.isPlainValue === true;
   head.stampCounter = stamp.counter;
   head.stampNode = stamp.node;
   head.expiresAtMs = state.expiresAtMs;
@@ -121,6 +124,7 @@ export function serialStateOf(head: SerialHead, operations: AppliedOperations, v
   const state = { promised, accepted, isVote, content, stamp, expiresAtMs, forgotten, operations, value };
   if (!head.isCompact) return state;
   if (head.hasRoot) Object.assign(state, { hasRoot: true });
+  if (head.isPlainValue && content === SerialContent.value) Object.assign(state, { isPlainValue: true });
   if (head.replies.length !== 0) Object.assign(state, { replies: pooledCopyOf(head.replies) });
   if (head.baseContent === NO_BASE) return Object.assign(state, { forgottenRetries });
   const base = { content: head.baseContent, stamp: { counter: head.baseCounter, node: head.baseNode } };

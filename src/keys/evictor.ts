@@ -283,7 +283,7 @@ export class Evictor {
     while (this.#evictionBudgetKeys >= 1 && keysLeft > 0 && slots > 0) {
       const before = candidates.slot;
       // Any replica may be the proposer of a serial key.
-      const isHeld = candidates.includesSerial
+      const isHeld = candidates.hasSerialKeys
         ? sets.ofPartition(this.#currentPartition).coordinates
         : remover.isFirstReachableReplica(this.#currentPartition);
       const mine = isHeld && this.#isAnyReplicaOverLimit(this.#currentPartition);

@@ -5,7 +5,7 @@ import {
   serialExpiresAtMs,
   serialValueOffset,
 } from '@memdb/protocol';
-import { NO_BASE, SerialHead, serialHasRoot } from '@memdb/protocol/internal';
+import { NO_BASE, SerialHead, serialHasRoot, serialIsPlainValue } from '@memdb/protocol/internal';
 import { contentsOffset, readSummary } from './page.js';
 import {
   isPaxosRecordKind,
@@ -65,6 +65,13 @@ export function recordHasValue(view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
   if (!isPaxosRecordKind(kind)) return kind === RecordKind.value;
   return serialContent(view, serialStateOffset(view, offset)) === SerialContent.value;
+}
+
+/** Whether a record of this kind has a value that only plain writes have made, even if its key is serial. Hot path. */
+export function hasPlainValue(kind: number, view: DataView, offset: number): boolean {
+  return kind === RecordKind.serial
+    ? serialIsPlainValue(view, serialStateOffset(view, offset))
+    : kind === RecordKind.value;
 }
 
 /** When the value of a plain or serial record expires, in Unix milliseconds; 0 for never. */

@@ -87,7 +87,7 @@ export class SerialStore extends PlainStore {
 
   override async write(items: readonly StringEntry[]): Promise<(Error | undefined)[]> {
     const results = await Promise.allSettled(
-      items.map((item) => this.#commands.write(item.key, replaceCommands(item, this.#nowMs()), true)),
+      items.map((item) => this.#commands.writeString(item.key, replaceCommands(item, this.#nowMs()))),
     );
     return results.map((result) => (result.status === 'rejected' ? result.reason : undefined));
   }

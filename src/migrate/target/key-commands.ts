@@ -3,6 +3,7 @@ import { sendCommands } from '@memdb/client/tools';
 import { type RespValue, textBytes } from '@memdb/protocol';
 import { databaseKeyPrefix, RESTORE_MARKER } from '../../model/database-prefix.js';
 import { LONG_COMMANDS } from '../../model/long-commands.js';
+import { PLAIN_WRITE_MARK } from '../../model/plain-write-mark.js';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { errorOf, type Word, type Words } from '../replies.js';
 import { withRetries } from './attempt.js';
@@ -69,6 +70,13 @@ export class KeyCommands {
    */
   async write(key: Uint8Array, commands: readonly KeyCommand[], isIndivisible = false): Promise<RespValue[]> {
     return orThrow(await this.attempt(key, withKey(key, commands), true, isIndivisible));
+  }
+
+  /** Like an indivisible `write`, for a string that the policy `lru` may evict as if a plain write had made it. */
+  async writeString(key: Uint8Array, commands: readonly KeyCommand[]): Promise<RespValue[]> {
+    const replies = await this.attempt(key, [...withKey(key, commands), [PLAIN_WRITE_MARK]], true, true);
+    // A node of an older release answers the mark with an error.
+    return orThrow(replies.slice(0, -1));
   }
 
   /** Like `read` and `write`, for commands of the atomic database that name their keys themselves, or have none. */

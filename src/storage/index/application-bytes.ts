@@ -19,6 +19,7 @@ import {
   collectionBytes,
   collectionRootOffset,
   deletedOrExpiredAtMs,
+  hasPlainValue,
   NEVER_EXPIRES,
 } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
@@ -147,7 +148,7 @@ export class ApplicationBytes {
     if (forgettable !== 0) tally.forgettable.add(partition, delta * forgettable);
     const goneMs = deletedOrExpiredAtMs(kind, view, offset);
     if (goneMs === 0) tally.deleted.add(partition, bytes);
-    else if (kind === RecordKind.value) tally.plainKeys.add(partition, delta);
+    else if (hasPlainValue(kind, view, offset)) tally.plainKeys.add(partition, delta);
     else if (kind === RecordKind.serial && database === 0) tally.serialKeys.add(partition, delta);
     else if (kind >= RecordKind.counterEntry && goneMs !== NEVER_EXPIRES) tally.expiringCounters.add(partition, bytes);
   }

@@ -1,6 +1,6 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { RecordKind } from '../../model/record.js';
-import { recordHasValue } from '../../model/serial-record.js';
+import { hasPlainValue, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import { databaseOfRecord, holdsLibraries } from './key-census.js';
@@ -17,7 +17,7 @@ export class EvictionCandidates {
   segment: Segment | undefined;
   hash = 0;
   offset = 0;
-  /** Whether serial (Paxos-managed) keys may be evicted too. */
+  /** Whether the values of serial operations may be evicted too. */
   readonly includesSerial: boolean;
 
   constructor(directory: KeyDirectory, includesSerial: boolean) {
@@ -27,9 +27,16 @@ export class EvictionCandidates {
 
   /** Number of keys that may be evicted. */
   get keys(): number {
-    const { keys, serialKeys, serialTombstones, census, applications } = this.#directory;
-    const exempt = this.includesSerial ? census.atomicDatabases + census.libraryKeys : serialKeys - serialTombstones;
+    const { keys, serialKeys, serialTombstones, serialPlainValues, census, applications } = this.#directory;
+    const exempt = this.includesSerial
+      ? census.atomicDatabases + census.libraryKeys
+      : serialKeys - serialTombstones - serialPlainValues;
     return keys - exempt - applications.sparedKeys(this.includesSerial);
+  }
+
+  /** Whether some of those keys may be serial. */
+  get hasSerialKeys(): boolean {
+    return this.includesSerial || this.#directory.serialPlainValues !== 0;
   }
 
   /** Bytes that only eviction can free: live records and the indexes. */
@@ -73,7 +80,9 @@ export class EvictionCandidates {
       verifyRecord(segment, offset);
       const kind = segment.kindAt(offset);
       const isOfKind =
-        kind === RecordKind.value || (this.includesSerial && kind === RecordKind.serial && isEvictable(view, offset));
+        kind === RecordKind.serial
+          ? (this.includesSerial || hasPlainValue(kind, view, offset)) && isEvictable(view, offset)
+          : kind === RecordKind.value;
       if (!isOfKind || applications.ownerOfRecord(view, offset)?.isSpared === true) {
         index.markNotEvictable(partition);
         continue;

@@ -21,6 +21,7 @@ import {
   collectionRootOffset,
   deletedOrExpiredAtMs,
   expiryOfString,
+  hasPlainValue,
   NEVER_EXPIRES,
   NO_STRING,
   readPaxosHeaderIntoScratch,
@@ -93,6 +94,8 @@ export class KeyDirectory {
   /** Number of serial (Paxos-managed) keys in the index, including the deleted ones that `serialTombstones` counts. */
   serialKeys = 0;
   serialTombstones = 0;
+  /** Number of serial keys whose value only plain writes have made. */
+  serialPlainValues = 0;
   /** Number of counter entries and removals, and of counter registers (the Paxos state of a counter). */
   entries = 0;
   registers = 0;
@@ -154,6 +157,7 @@ export class KeyDirectory {
     this.tombstones = 0;
     this.serialKeys = 0;
     this.serialTombstones = 0;
+    this.serialPlainValues = 0;
     this.entries = 0;
     this.registers = 0;
   }
@@ -567,6 +571,7 @@ export class KeyDirectory {
     if (isSerial) {
       this.serialKeys += delta;
       if (isDeleted) this.serialTombstones += delta;
+      else if (hasPlainValue(kind, view, offset)) this.serialPlainValues += delta;
     }
     if (isDeleted) this.tombstones += delta;
     else {
