@@ -6,6 +6,8 @@ import {
 } from '../model/file-cipher.js';
 import type { Random } from '../ports/random.js';
 import { ConfigError } from './config-error.js';
+import { readSecret } from './key-ring.js';
+import { savedText } from './saved-text.js';
 
 export const ENCRYPTION_SETTING = 'storage.encryption_key_file';
 export const NO_ENCRYPTION_KEYS: EncryptionKeys = { current: undefined, all: [], source: ENCRYPTION_SETTING };
@@ -28,19 +30,18 @@ export function formatEncryptionKey({ id, secret }: EncryptionKey): string {
  * one. `#` begins a comment. Throws `ConfigError`, whose message never quotes the file.
  */
 export function parseEncryptionKeys(source: string, bytes: Uint8Array): EncryptionKeys {
-  // Windows PowerShell redirects output as UTF-16.
-  const text = new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes);
-  const keys = text.split(/\r\n?|\n/).flatMap((line, index) => {
-    const word = line.replace(/#.*/s, '').trim();
-    if (word === '') return [];
-    if (word.toLowerCase() === 'none') return [undefined];
-    if (/^[0-9a-f]{64}$/i.test(word)) return [encryptionKeyOf(Buffer.from(word, 'hex'))];
-    // A hexadecimal key that was cut short may have this length too.
-    if (/^[\w+/-]{43}=?$/.test(word) && !/^[0-9a-f]+$/i.test(word))
-      return [encryptionKeyOf(Buffer.from(word, 'base64'))];
-    const expected = 'an encryption key of 32 bytes, as 64 hexadecimal digits or in base64';
-    throw keyFileError(source, `line ${index + 1} is neither "none" nor ${expected}; ${HOW_TO_MAKE}`);
-  });
+  const keys = savedText(bytes)
+    .split(/\r\n?|\n/)
+    .flatMap((line, index) => {
+      const word = line.replace(/#.*/s, '').trim();
+      if (word === '') return [];
+      if (word.toLowerCase() === 'none') return [undefined];
+      // A hexadecimal key that was cut to 43 digits would pass for base64.
+      const secret = /^[0-9a-f]{43}$/i.test(word) ? undefined : readSecret(word);
+      if (secret !== undefined) return [encryptionKeyOf(secret)];
+      const expected = 'an encryption key of 32 bytes, as 64 hexadecimal digits or in base64';
+      throw keyFileError(source, `line ${index + 1} is neither "none" nor ${expected}; ${HOW_TO_MAKE}`);
+    });
   // A command that failed to fetch the key leaves an empty file, which must not turn encryption off.
   if (keys.length === 0)
     throw keyFileError(source, `holds no encryption key; put the key there, or for a new one: ${HOW_TO_MAKE}`);

@@ -186,8 +186,8 @@ export function withGrants(key: SharedKey, grants: Grants): SharedKey {
   return rights === undefined ? key : { ...key, rights };
 }
 
-/** Decodes a secret from a keys file. Returns undefined if it is invalid; the caller reports its position. */
-function readSecret(text: string): Uint8Array | undefined {
+/** Decodes a secret from a file. Returns undefined if it is invalid; the caller reports its position. */
+export function readSecret(text: string): Uint8Array | undefined {
   try {
     return parseSecret(text);
   } catch (error) {

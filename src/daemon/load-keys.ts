@@ -1,12 +1,12 @@
 import { dirname } from 'node:path';
 import { ConfigError } from '../config/config-error.js';
 import { type KeyRing, type KeyRole, parseKeys } from '../config/key-ring.js';
+import { exactSavedText } from '../config/saved-text.js';
 import { systemErrorCode } from '../platform/disk/disk-error.js';
 import { isReadableByOthers } from '../platform/disk/file-watch.js';
 import { CliError } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { shellWord } from '../terminal/text-table.js';
-import { asText } from '../terminal/value-text.js';
 
 export interface LoadedKeys {
   readonly ring: KeyRing;
@@ -50,7 +50,7 @@ function readText(path: string, io: CliIo): string {
     if (!(error instanceof CliError)) throw error;
     throw keysConfigError(path, `${error.message}; ${unreadableKeysFileAdvice(path, systemErrorCode(error.cause))}`);
   }
-  const text = asText(bytes);
+  const text = exactSavedText(bytes);
   if (text === undefined) throw keysConfigError(path, 'is not UTF-8 text');
   return text;
 }

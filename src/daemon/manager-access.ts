@@ -4,13 +4,13 @@ import { ApplicationKeys } from '../config/application-keys.js';
 import type { MemDbConfig } from '../config/config.js';
 import type { KeyRing, SharedKey } from '../config/key-ring.js';
 import type { LoadedConfig } from '../config/load-config.js';
+import { savedText } from '../config/saved-text.js';
 import type { Rights } from '../model/rights.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
 import { onSignals } from '../platform/process/own-process.js';
 import type { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
-import { asText } from '../terminal/value-text.js';
 import { loadKeys, missingKeyRoleMessage, readKeys } from './load-keys.js';
 import { planManagerReload, tryReload } from './reload.js';
 
@@ -145,7 +145,7 @@ function loadManagerAccess({ manager }: MemDbConfig, ring: KeyRing, io: CliIo): 
 
 function readToken(setting: string, path: string | undefined, io: CliIo): string | undefined {
   if (path === undefined) return undefined;
-  const token = (asText(io.readFile(path)) ?? '').trim();
+  const token = savedText(io.readFile(path)).trim();
   if (token.length >= TOKEN_CHARACTERS_MIN) return token;
   throw new CliError(
     'config-invalid',

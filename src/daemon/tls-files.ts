@@ -1,4 +1,5 @@
 import { ConfigError } from '../config/config-error.js';
+import { savedText } from '../config/saved-text.js';
 import { TlsCredentials, type TlsPemContents, TlsTextError } from '../platform/network/tls-credentials.js';
 import { CliError } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
@@ -21,7 +22,7 @@ export function loadTls(files: TlsFiles, io: CliIo): TlsCredentials {
 function readPemFiles({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsPemContents {
   const read = (part: keyof TlsPemContents, path: string): string => {
     try {
-      return Buffer.from(io.readFile(path)).toString();
+      return savedText(io.readFile(path));
     } catch (error) {
       if (error instanceof CliError) throw new TlsTextError(part, error.message, error);
       throw error;

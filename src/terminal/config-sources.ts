@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import type { ConfigSources } from '../config/load-config.js';
+import { exactSavedText } from '../config/saved-text.js';
 import { loadBlockCodec } from '../platform/disk/block-codec.js';
 import { usableCores } from '../platform/process/usable-cores.js';
 import { CliError, ExitCode } from './cli-error.js';
 import type { CliIo } from './cli-io.js';
-import { asText } from './value-text.js';
 
 /** The configuration file that is read, if it exists, when `--config` is not given. */
 export const defaultConfigFile = '/etc/memdb/memdb.toml';
@@ -45,7 +45,7 @@ function readConfigFile(path: string | undefined, io: CliIo): Pick<ConfigSources
   const bytes = path === undefined ? io.readFileIfExists(defaultConfigFile) : io.readFile(path);
   if (bytes === undefined) return {};
   const name = path ?? defaultConfigFile;
-  const text = asText(bytes);
+  const text = exactSavedText(bytes);
   if (text === undefined) throw new CliError('config-invalid', ExitCode.failed, `${name} is not UTF-8 text`);
   return { file: { name, text } };
 }

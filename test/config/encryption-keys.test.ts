@@ -14,6 +14,8 @@ test('a key file is read as people save it', (t) => {
     `${hex.toUpperCase()}\r\n`,
     `\ufeff# the disks\r\n\r\n  ${hex}\t# since May\r\n\r\n`,
     Buffer.from(`\ufeff${hex}\r\n`, 'utf16le'),
+    Buffer.from(`\ufeff${hex}\r\n`, 'utf16le').swap16(),
+    Buffer.from(`${hex} # März`, 'latin1'),
     Buffer.from(ONE.secret).toString('base64'),
     Buffer.from(ONE.secret).toString('base64url'),
     formatEncryptionKey(ONE),

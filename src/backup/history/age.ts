@@ -1,3 +1,4 @@
+import { savedText } from '../../config/saved-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { decryptFile } from './age-payload.js';
 
@@ -58,7 +59,7 @@ export async function encryptionTo(texts: readonly string[]): Promise<Encryption
 export async function decryptionWith(files: readonly IdentityFile[]): Promise<Decryption> {
   const decrypter = new (await import('age-encryption')).Decrypter();
   for (const { path, bytes } of files) {
-    const lines = textOf(bytes)
+    const lines = savedText(bytes)
       .split(/\r\n?|\n/)
       .map((line) => line.trim());
     if (!lines.some(looksLikeIdentity) && lines.some((line) => /^AGE-PLUGIN-/i.test(line))) {
@@ -79,11 +80,4 @@ export async function decryptionWith(files: readonly IdentityFile[]): Promise<De
     }
   }
   return (stored, content) => decryptFile(stored, content, (header) => decrypter.decryptHeader(header));
-}
-
-/** PowerShell's `>` writes UTF-16. */
-function textOf(bytes: Uint8Array): string {
-  const encoding =
-    bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : bytes[0] === 0xfe && bytes[1] === 0xff ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding).decode(bytes);
 }

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import type { Client } from '@memdb/client';
 import { parseUrl } from '@memdb/protocol';
 import { parseKeys } from '../../config/key-ring.js';
+import { savedText } from '../../config/saved-text.js';
 import { isSameSecret } from '../../model/same-secret.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { Applications } from '../../provisioning/applications.js';
 import type { CliIo } from '../../terminal/cli-io.js';
-import { asText } from '../../terminal/value-text.js';
 import { defaultDataDirectory, keysFileName } from './cluster-file.js';
 import { readInstalledNode } from './installed-node.js';
 
@@ -18,7 +18,7 @@ export function applicationsAt(url: string, client: Client, io: CliIo, timeoutMs
   const root = (): Uint8Array | undefined => {
     const devFile = join(defaultDataDirectory, keysFileName);
     const bytes = io.readFileIfExists(devFile);
-    const dev = bytes && parseKeys(devFile, asText(bytes) ?? '');
+    const dev = bytes && parseKeys(devFile, savedText(bytes));
     const isOfDev = isSameSecret(dev?.secret('admin', keyId) ?? dev?.secret('client', keyId), secret);
     return (isOfDev ? dev : readInstalledNode(io, 'use the manager')?.keys)?.preferred('apps')?.secret;
   };

@@ -4,11 +4,11 @@ import type { MemDbConfig } from '../../config/config.js';
 import { ConfigError } from '../../config/config-error.js';
 import { type KeyRing, parseKeys, parseValidKeys } from '../../config/key-ring.js';
 import { loadConfig } from '../../config/load-config.js';
+import { savedText } from '../../config/saved-text.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { configSources, type NamedFlag } from '../../terminal/config-sources.js';
-import { asText } from '../../terminal/value-text.js';
 
 /** The configuration and access keys of the node installed on this machine, as `memdb server` would load them. */
 export interface InstalledNode {
@@ -33,7 +33,7 @@ export function readInstalledNode(
     const { keysFile } = config.auth;
     const isNamed = sources.file !== undefined || origins.has('auth.keys_file');
     const bytes = io.readFileIfExists(keysFile);
-    if (bytes !== undefined) return { config, keys: parse(keysFile, asText(bytes) ?? '') };
+    if (bytes !== undefined) return { config, keys: parse(keysFile, savedText(bytes)) };
     if (!isNamed) return undefined;
     const message = `there is no ${keysFile} (auth.keys_file): copy the keys file of a node there, or ${otherwise}`;
     throw new CliError('config-invalid', ExitCode.failed, message);

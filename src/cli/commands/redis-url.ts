@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander';
 import { formatAddress, parseAddress } from '../../config/address.js';
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
 import { advertisedRedisPorts } from '../../config/redis-ports.js';
+import { savedText } from '../../config/saved-text.js';
 import { requireDatabase } from '../../migrate/key-address.js';
 import { rangeOf } from '../../model/rights.js';
 import { ATOMIC_DATABASE, redisUrl } from '../../provisioning/redis-url.js';
@@ -11,7 +12,6 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { defaultConfigFile } from '../../terminal/config-sources.js';
 import { textTable } from '../../terminal/text-table.js';
-import { asText } from '../../terminal/value-text.js';
 import { type RedisAccess, redisOfApplication } from '../cluster/application-redis.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningDevCluster, URL_HELP } from '../cluster/connection.js';
@@ -156,7 +156,7 @@ function redisOfDevCluster(keyId: string | undefined, io: CliIo): RedisAccess | 
 }
 
 function devKey(keyId: string | undefined, io: CliIo): SharedKey {
-  return findKey(parseKeys(devKeysFile, asText(io.readFile(devKeysFile)) ?? ''), keyId);
+  return findKey(parseKeys(devKeysFile, savedText(io.readFile(devKeysFile))), keyId);
 }
 
 /** The sentinels of the running development cluster; undefined if none runs. */

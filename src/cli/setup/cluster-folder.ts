@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { formatKey, generateKey, keyRoles, parseKeys } from '../../config/key-ring.js';
+import { savedText } from '../../config/saved-text.js';
 import { namesIn } from '../../platform/disk/file-calls.js';
 import { createFile, makeFolder, replaceFile } from '../../platform/disk/setup-files.js';
 import { type CertifiedKey, createAuthority, issueCertificate } from '../../platform/network/certificate-authority.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
-import { asText } from '../../terminal/value-text.js';
 import { checkZones, folderNameOf, hostsOfCertificate, type Machine } from './machine.js';
 import { type ClusterPlan, configIn, configText, type MachineFile, modeOf } from './machine-files.js';
 
@@ -105,7 +105,7 @@ export class ClusterFolder {
   }
 
   #readKeys(file: string): string {
-    const text = asText(this.#io.readFile(file)) ?? '';
+    const text = savedText(this.#io.readFile(file));
     parseKeys(file, text);
     return text;
   }
@@ -170,7 +170,7 @@ export class ClusterFolder {
   }
 
   #read(name: string): string {
-    return asText(this.#io.readFile(join(this.#path, name))) ?? '';
+    return savedText(this.#io.readFile(join(this.#path, name)));
   }
 }
 

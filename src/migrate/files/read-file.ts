@@ -49,6 +49,10 @@ async function* readTextFile(
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   const name = nameOfFile(path);
   const { start, textFrom } = await peekText(readText(chunks, encoding, name), FORMAT_DETECTION_CHARACTERS);
+  if (start.slice(0, 2).includes('\0')) {
+    const message = `${name} begins with a zero byte, so it is no UTF-8 text. If it is UTF-16, add --encoding utf-16le or utf-16be`;
+    throw new CliError('not-text', ExitCode.failed, message);
+  }
   const comments = LEADING_COMMENTS.exec(start)?.[0] ?? '';
   const first = start.slice(comments.length);
   const headerAt = findHeader(start)?.start ?? Number.POSITIVE_INFINITY;

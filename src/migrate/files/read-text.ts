@@ -1,27 +1,12 @@
-import { TextDecoder } from 'node:util';
+import type { TextDecoder } from 'node:util';
+import { decoderOfSavedFile } from '../../config/saved-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 const BYTE_ORDER_MARK_BYTES_MAX = 3;
 
-/** The encoding that a byte order mark names; spreadsheets and PowerShell write one. */
-function encodingFromByteOrderMark(start: Uint8Array): string | undefined {
-  if (start[0] === 0xff && start[1] === 0xfe) return 'utf-16le';
-  if (start[0] === 0xfe && start[1] === 0xff) return 'utf-16be';
-  return start[0] === 0xef && start[1] === 0xbb && start[2] === 0xbf ? 'utf-8' : undefined;
-}
-
-/**
- * Guesses the encoding of a file without a byte order mark. A zero byte in the first character means UTF-16, since no
- * CSV header or JSON in UTF-8 has one.
- */
-function guessEncoding(start: Uint8Array): string {
-  if (start[0] === 0) return 'utf-16be';
-  return start[1] === 0 ? 'utf-16le' : 'utf-8';
-}
-
 /**
  * Decodes a file piece by piece, dropping its byte order mark. The mark overrides the `encoding` from the user.
- * Without either, the file must be UTF-8 or UTF-16.
+ * Without either, the file must be UTF-8.
  *
  * @throws CliError when the bytes are not text in that encoding: a wrong guess would store wrong characters.
  */
@@ -49,20 +34,20 @@ export async function* readText(
       // A pipe may deliver a byte order mark in two pieces.
       next = start = Buffer.concat([start, chunk]);
       if (start.length < BYTE_ORDER_MARK_BYTES_MAX) continue;
-      decoder = decoderOf(encodingFromByteOrderMark(start) ?? encoding ?? guessEncoding(start));
+      decoder = decoderOf(start, encoding);
     }
     yield decode(next);
   }
   if (decoder === undefined) {
-    decoder = decoderOf(encodingFromByteOrderMark(start) ?? encoding ?? 'utf-8');
+    decoder = decoderOf(start, encoding);
     yield decode(start);
   }
   yield decode(undefined);
 }
 
-function decoderOf(encoding: string): TextDecoder {
+function decoderOf(start: Uint8Array, encoding: string | undefined): TextDecoder {
   try {
-    return new TextDecoder(encoding, { fatal: true });
+    return decoderOfSavedFile(start, true, encoding);
   } catch (error) {
     const message = `there is no encoding "${encoding}": try utf-8, utf-16le, windows-1252 or shift_jis`;
     throw new CliError('usage', ExitCode.usage, message, error);

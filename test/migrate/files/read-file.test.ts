@@ -184,7 +184,8 @@ test('a byte order mark overrides --encoding', async (t) => {
   const table = 'Prices\nkey,value\nä,5 €\n';
   t.deepEqual(await read(t, 'any', `\ufeff${table}`, 'windows-1252'), ['ä=5 €']);
   t.deepEqual(await read(t, 'any', Buffer.from(`\ufeff${table}`, 'utf16le').swap16(), 'utf-16'), ['ä=5 €']);
-  t.deepEqual(await read(t, 'any', Buffer.from(table, 'utf16le')), ['ä=5 €']);
+  t.deepEqual(await read(t, 'any', Buffer.from(table, 'utf16le'), 'utf-16le'), ['ä=5 €']);
+  await t.throwsAsync(read(t, 'any', Buffer.from('key,value\na,1', 'utf16le')), { message: /--encoding utf-16le/ });
   t.deepEqual(await read(t, 'any', Buffer.from(table.replace('€', '\x80'), 'latin1'), 'windows-1252'), ['ä=5 €']);
   t.deepEqual(await read(t, 'any', '\ufeff{"key":"a","value":1}\n\ufeff{"key":"b","value":2}'), ['a=1', 'b=2']);
 });
