@@ -1,6 +1,7 @@
 import type { Client, TopologyDescription } from '@memdb/client';
 import {
   type AtomicDatabaseReport,
+  type EncryptionReport,
   type NodeFormats,
   newestAtomicDatabases,
   type WireApplications,
@@ -19,6 +20,7 @@ interface KeyReport {
   readonly storage?: { readonly tombstones: number };
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   readonly applications?: WireApplications;
+  readonly encryption?: EncryptionReport;
 }
 
 /** The reports of those of these nodes that answer. */

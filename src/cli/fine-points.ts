@@ -147,12 +147,8 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     In --keep, 6m means six minutes. With --keep 14d, the first backup after a long pause keeps the restore points of
     the last seven days before that pause. Use --full when memdb backups --verify has found a changed object.
 
-    Without --keep, a directory that has no restore points holds a single backup, which the next one replaces. That
-    becomes restore point 1 with --keep, --encrypt-to or --full, or if the new backup has under half of the keys of a
-    database.
-
-    The next backup removes what an interrupted one has left behind. A single backup instead goes on where that one
-    stopped.
+    The backup of memdb salvage, or one that a release up to 0.8.0 took without --keep, becomes restore point 1. The
+    next backup removes what an interrupted one has left behind.
 
     A backup cannot hold a database that is LOADING, because a restore has not finished it. It stores all else, names
     that database, and exits with 1. It then displaces no whole backup, and the nodes do not count it as their last

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { type BackupManifest, encodeManifest, readManifest, writeManifest } from '../../src/backup/backup-manifest.js';
+import { encodeManifest, writeManifest } from '../../src/backup/backup-manifest.js';
 import type { Encryption } from '../../src/backup/history/age.js';
 import { History } from '../../src/backup/history/history.js';
 import { prune } from '../../src/backup/history/prune.js';
@@ -9,6 +9,7 @@ import { RESTORE_MARKER } from '../../src/model/database-prefix.js';
 import { SNAPSHOT_IDLE_MS } from '../../src/storage/snapshot-sessions.js';
 import { memoryScratchFile } from '../harness/support/memory-store.js';
 import { BackupStage, stopAt } from './backup-stage.js';
+import { takeSingleBackup } from './single-backup.js';
 
 const KEEP_ONE = { keep: { count: 1 } };
 const LONG = 'x'.repeat(1000);
@@ -79,33 +80,29 @@ test('--keep leaves a number of restore points or those of a time, always the ne
   t.deepEqual(await leftovers(stage), ['data/notes.txt']);
 });
 
-test('a directory has one backup until one has under half of its keys, and from then on loses none', async (t) => {
+test('the single backup of an older release becomes restore point 1, and without --keep no backup replaces another', async (t) => {
   const stage = new BackupStage();
   const { directory: target, ports } = stage;
   const deleteFrom = async (first: number): Promise<void> => {
     for (let at = first; at < 20; at++) await stage.run(0, 'del', `k${at}`);
   };
-  await stage.fill(0, 'k', 20);
-  await stage.backup({ target });
-  await deleteFrom(10);
-  await stage.backup({ target });
-  t.deepEqual([await stage.keysById(target), stage.warnings], [{ 1: 10 }, []]);
-
-  // As an older release has written it.
-  const { keys, completed, clusterFormat, ...older } = readManifest(ports.disk, 'B') as BackupManifest;
+  await stage.fill(0, 'k', 10);
+  await stage.settle(stage.db.ready());
+  const { manifest } = await stage.settle(takeSingleBackup({ client: stage.db, disk: ports.disk, timeoutMs: 5000 }));
+  const { keys, clusterFormat, ...older } = manifest;
   writeManifest(ports.disk, { ...older, format: 3 });
   const history = await History.read(target);
   t.deepEqual(await keysOfPoint(history, await history.choose(undefined), { openSpool: memoryScratchFile }), { 0: 10 });
   await deleteFrom(4);
   await stage.backup({ target });
   t.regex(stage.warnings.join(), /has 4 keys, and the one before had 10.*--from B --at 1$/);
-  t.false(ports.disk.exists('INCOMPLETE'));
+  await deleteFrom(3);
   await stage.backup({ target });
-  t.deepEqual(await stage.keysById(target), { 1: 10, 2: 4, 3: 4 });
+  t.deepEqual(await stage.keysById(target), { 1: 10, 2: 4, 3: 3 });
   t.like(JSON.parse(`${Buffer.from(ports.disk.read('BACKUP.json'))}`), { manifest: { format: 4 } });
 
   await stage.backup({ target, isFull: true, ...KEEP_ONE });
-  t.deepEqual(await stage.keysById(target), { 4: 4 });
+  t.deepEqual(await stage.keysById(target), { 4: 3 });
   t.deepEqual(ports.disk.list(`nodes/${older.nodes[0].node}`), []);
 });
 
@@ -317,11 +314,15 @@ test('a damaged manifest is never passed over, and keeps the objects that it may
 
 test('each manifest survives the damage or loss of one copy, and the next backup goes on', async (t) => {
   for (const name of ['BACKUP.json', 'BACKUP.json.copy', ...manifestNames(1)]) {
-    for (const [isLost, keep] of [false, true].flatMap((one) => [[one], [one, { count: 2 }]] as const)) {
+    for (const [isLost, isSingle] of [false, true].flatMap((one) => [
+      [one, false],
+      [one, true],
+    ])) {
       const stage = new BackupStage();
       const { directory: target } = stage;
       await stage.fill(0, 'k', 10);
-      await stage.backup({ target, keep });
+      if (isSingle) await stage.settle(takeSingleBackup({ client: stage.db, disk: stage.ports.disk, timeoutMs: 5000 }));
+      else await stage.backup({ target });
       const sound = await target.store.read(name);
       if (sound === undefined) continue;
       await stage.settle(isLost ? target.store.remove(name) : target.store.write(name, sound.with(90, sound[90] ^ 1)));
@@ -330,8 +331,8 @@ test('each manifest survives the damage or loss of one copy, and the next backup
       await history.verifyCopy((await history.choose(undefined)).id);
       t.deepEqual([...history.damagedCopies.keys()], isLost && name.endsWith('.copy') ? [] : [name]);
       await stage.fill(0, 'k', 11);
-      await stage.backup({ target, keep });
-      t.deepEqual(await stage.keysById(target), keep ? { 1: 10, 2: 11 } : { 1: 11 });
+      await stage.backup({ target });
+      t.deepEqual(await stage.keysById(target), { 1: 10, 2: 11 });
       t.deepEqual((await History.read(target)).warnings, []);
     }
   }
@@ -383,6 +384,19 @@ test('restore points share objects only if their recipients are equal, and none 
     return true;
   };
   t.is((await stage.restore({ client: undefined, decryption })).keys, 10);
+});
+
+test('a cluster that encrypts its disks begins plain backups only when asked, and goes on with those that it has', async (t) => {
+  const guarded = { guardsEncryptedDisks: true };
+  await new BackupStage().backup(guarded);
+  const stage = new BackupStage(1, { nodes: 3, encryption: true });
+  await stage.fill(0, 'k', 10);
+  await t.throwsAsync(stage.backup(guarded), { code: 'encryption-needed', message: /--unencrypted/ });
+  t.deepEqual(stage.bucket.names('data'), []);
+  await stage.backup({ ...guarded, target: stage.directory, encryption: encryptionTo('a') });
+  await stage.backup();
+  await stage.backup(guarded);
+  t.deepEqual(await stage.keysById(), { 1: 10, 2: 10 });
 });
 
 test('many small backups do not cut a segment into ever more objects', async (t) => {

@@ -23,7 +23,7 @@ test('after a long pause or a wrong clock, the earlier restore points go one by 
 });
 
 for (const keep of [undefined, { count: 1 }]) {
-  test(`a ${keep ? 'restore point' : 'single backup'} outlives the warning that a small database has lost its keys`, async (t) => {
+  test(`${keep ? 'with' : 'without'} --keep, a restore point outlives the warning that a small database has lost its keys`, async (t) => {
     const stage = new BackupStage();
     const { directory: target, warnings } = stage;
     await stage.fill(0, 'k', 100);

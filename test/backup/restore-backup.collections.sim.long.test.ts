@@ -1,8 +1,6 @@
 import { type Client, createClient, MemDbError } from '@memdb/client';
 import { byteText, decodeResp, type RespValue, textBytes } from '@memdb/protocol';
 import test from 'ava';
-import { type BackupManifest, readManifest } from '../../src/backup/backup-manifest.js';
-import { takeBackup } from '../../src/backup/take/take-backup.js';
 import { partsOf } from '../../src/migrate/collection-part.js';
 import { addressIn } from '../../src/migrate/key-address.js';
 import { KeyWriter } from '../../src/migrate/target/key-writer.js';
@@ -17,7 +15,7 @@ import { ClientDatabase } from '../../src/remote-redis/client-database.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
-import { restoreSingle, type SingleRestore } from './single-backup.js';
+import { manifestIn, restoreSingle, type SingleRestore, takeSingleBackup } from './single-backup.js';
 
 const FAR_MS = 4102444800000;
 const READS = {
@@ -73,10 +71,9 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
     run: (name: string, key: string, ...rest: string[]) => settle(call(name, key, ...rest)),
     runIn: (database: number, ...words: string[]) => settle(callIn(database, ...words)),
     contents: (database = 0) => settle(contents(database)),
-    backup: async () =>
-      (await settle(takeBackup({ ...shared, client: db, disk: ports.disk, nowMs: () => 0 }))).manifest,
+    backup: async () => (await settle(takeSingleBackup({ ...shared, client: db, disk: ports.disk }))).manifest,
     restore: (disk: Disk, changes: Partial<SingleRestore> = {}) => {
-      const manifest = readManifest(disk, 'B') as BackupManifest;
+      const manifest = manifestIn(disk);
       const limits = { indexBytesMax: 2 ** 20, nowMs: () => ports.clock.wallMs() };
       return settle(
         restoreSingle({ ...shared, ...limits, client: db, disk, manifest, existing: 'refuse', ...changes }),
@@ -233,15 +230,6 @@ test('an atomic database refuses its clients until a restore has written all its
   const flushed = to.restore(from.disk, { ...later, client: withRelay(to.db, relayCommands), existing: 'overwrite' });
   await t.throwsAsync(flushed, { message: /^database 16 is not restored.*flush/ });
   t.deepEqual(await to.contents(16), {});
-});
-
-test('in cluster format 3 a backup has format 2 once a segment has a collection, and format 1 before', async (t) => {
-  const { db, settle, run, backup } = await running(3, { nodes: 1, formats: new Map([['n1', 3]]) });
-  await settle(db.set('lock', 'held', { consistency: 'serial' }));
-  t.is((await backup()).format, 1);
-  await run('sadd', 'set', 'a');
-  t.is((await backup()).format, 2);
-  t.is((await backup()).format, 2, 'although no segment was read again');
 });
 
 test('an interrupted restore shows no part of a collection, and merge or overwrite complete it', async (t) => {

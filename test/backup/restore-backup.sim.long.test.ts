@@ -2,14 +2,13 @@ import { type Client, createClient, type NodeSnapshot } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { BackupContents } from '../../src/backup/contents/backup-contents.js';
-import { takeBackup } from '../../src/backup/take/take-backup.js';
 import { restoreMarginOf } from '../../src/migrate/target/raise-stamps.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
-import { localBackupOf, restoreSingle } from './single-backup.js';
+import { localBackupOf, restoreSingle, takeSingleBackup } from './single-backup.js';
 
 const QUICK = { tickMs: 10, intervalMs: 20, intervalShortMs: 20, ageMs: 0, remembersMs: 0, remembersShortMs: 0 };
 
@@ -58,8 +57,7 @@ async function running() {
         topology: db.topology,
         openSnapshot: async (node: number) => early.find(({ number }) => number === node) ?? db.openSnapshot(node),
       } as unknown as Client;
-      const shared = { client, disk, directory: 'B', timeoutMs: 5000, onProgress: () => {} };
-      const { manifest, missing } = await settle(takeBackup({ ...shared, nowMs: () => 0 }));
+      const { manifest, missing } = await settle(takeSingleBackup({ client, disk, timeoutMs: 5000 }));
       if (missing.length > 0) throw missing[0].error;
       const nowMs = () => clock.wallMs();
       for (const entry of new BackupContents(localBackupOf(disk, manifest), { indexBytesMax: 1000, nowMs }).entries())
@@ -158,7 +156,7 @@ test('the stamps of a restored cluster pass those of its backup, also with no ke
     timeoutMs: 5000,
     onProgress: () => {},
   };
-  const { manifest } = await old.settle(takeBackup({ ...shared, client: old.db, nowMs: () => 0 }));
+  const { manifest } = await old.settle(takeSingleBackup({ ...shared, client: old.db }));
   await fresh.settle(
     restoreSingle({
       ...shared,

@@ -30,39 +30,26 @@ test('the backups of a day read each shared object once, and so do 24 in a row',
   }
 });
 
-test('a changed, cut or lost object is stored anew, in restore points and in a single backup', async (t) => {
-  for (const keep of [undefined, { count: 1 }]) {
-    const stage = await filled();
-    const { directory: target } = stage;
-    let hour = 0;
-    await stage.backup({ target, keep, ...atHour(hour) });
-    for (const damage of [
-      (bytes: Uint8Array) => bytes.with(70, ~bytes[70]),
-      (bytes: Uint8Array) => bytes.slice(0, 9),
-      () => undefined,
-    ]) {
-      const { object } = partsOf(await (await History.read(target)).choose(undefined))[0];
-      const damaged = damage(stage.ports.disk.read(object));
-      await stage.settle(damaged ? target.store.write(object, damaged) : target.store.remove(object));
-      hour += 24;
-      const { freshBytes, bytes } = await stage.backup({ target, keep, ...atHour(hour) });
-      t.regex(stage.warnings.splice(0).join(), new RegExp(`^B/${object} .* stores that data anew`));
-      t.true(freshBytes < bytes / 2);
-      t.deepEqual(Object.values(await stage.keysById(target)), [40]);
-    }
-  }
-});
-
-test('a single backup appends nothing to a damaged file', async (t) => {
-  const stage = new BackupStage();
+test('a changed, cut or lost object is stored anew', async (t) => {
+  const keep = { count: 1 };
+  const stage = await filled();
   const { directory: target } = stage;
-  await stage.fill(0, 'k', 3);
-  await stage.backup({ target });
-  const [{ object }] = partsOf(await (await History.read(target)).choose(undefined));
-  stage.ports.disk.replace(object, stage.ports.disk.read(object).slice().fill(1));
-  await stage.backup({ target });
-  t.regex(stage.warnings.join(), /anew/);
-  t.deepEqual(await stage.keysById(target), { 1: 3 });
+  let hour = 0;
+  await stage.backup({ target, keep, ...atHour(hour) });
+  for (const damage of [
+    (bytes: Uint8Array) => bytes.with(70, ~bytes[70]),
+    (bytes: Uint8Array) => bytes.slice(0, 9),
+    () => undefined,
+  ]) {
+    const { object } = partsOf(await (await History.read(target)).choose(undefined))[0];
+    const damaged = damage(stage.ports.disk.read(object));
+    await stage.settle(damaged ? target.store.write(object, damaged) : target.store.remove(object));
+    hour += 24;
+    const { freshBytes, bytes } = await stage.backup({ target, keep, ...atHour(hour) });
+    t.regex(stage.warnings.splice(0).join(), new RegExp(`^B/${object} .* stores that data anew`));
+    t.true(freshBytes < bytes / 2);
+    t.deepEqual(Object.values(await stage.keysById(target)), [40]);
+  }
 });
 
 test('an object that cannot be read stops no backup', async (t) => {

@@ -103,6 +103,8 @@ backup:
   keep: 48
   # Recipients of age: [age1...]
   encryptTo: []
+  # Begins plain backups although the nodes encrypt their disks.
+  unencrypted: false
   # Environment variables: { AWS_REGION: eu-central-1, AWS_ENDPOINT_URL: "https://s3.example" }
   env: {}
   # A secret whose entries become environment variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.

@@ -1,6 +1,5 @@
 import { type DatabaseOwners, databaseFlags, describeDatabase } from '../../model/database-names.js';
 import { shellWord } from '../../terminal/text-table.js';
-import type { KeysByDatabase } from '../backup-manifest.js';
 import type { RestorePoint } from './restore-point.js';
 
 /** A restore point that is the last with most of the keys of a database. */
@@ -15,11 +14,6 @@ export interface KeyLoss {
 }
 
 type CountedPoint = Pick<RestorePoint, 'id' | 'keys' | 'unfinished' | 'applications'>;
-
-/** Whether some database has under half of its keys left. */
-export function losesKeys(before: KeysByDatabase | undefined, after: KeysByDatabase | undefined): boolean {
-  return keyLosses([before, after].map((keys, id) => ({ id, keys }))).length > 0;
-}
 
 /**
  * For each database, the last restore point with over twice the keys of the newest, the last with over twice of that, and so

@@ -11,7 +11,7 @@ import {
   requireSameCluster,
   segmentChecksum,
 } from '../backup-manifest.js';
-import { type SnapshotOptions, topologyOf, withClusterSnapshot } from '../cluster-snapshot.js';
+import { type MissingNode, type SnapshotOptions, topologyOf, withClusterSnapshot } from '../cluster-snapshot.js';
 import type { Encryption } from '../history/age.js';
 import { History, listIds, type Target } from '../history/history.js';
 import { keyLosses, lossText, warnerOf } from '../history/key-losses.js';
@@ -29,12 +29,13 @@ import {
 } from '../history/restore-point.js';
 import { requireNewestSide } from '../history/sides.js';
 import { storeLogs } from '../history/store-logs.js';
-import type { BackupResult } from './take-backup.js';
 import { verifyShared } from './verify-shared.js';
 
 export interface RestorePointOptions extends SnapshotOptions {
   readonly target: Target;
   readonly encryption?: Encryption | undefined;
+  /** The first backup in a target must be encrypted if the nodes encrypt their disks. */
+  readonly guardsEncryptedDisks?: boolean | undefined;
   /** Shares nothing with the restore point before. */
   readonly isFull?: boolean | undefined;
   /** No other backup can be writing to the target, since the caller has locked it. */
@@ -44,6 +45,18 @@ export interface RestorePointOptions extends SnapshotOptions {
   readonly nowMs: () => number;
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
   readonly onWarning: (text: string) => void;
+}
+
+export interface AddedPoint {
+  readonly manifest: RestorePoint;
+  /** Whether it could build on an earlier backup. */
+  readonly incremental: boolean;
+  readonly segments: number;
+  /** The bytes of all logs, and of those that were read from the nodes this time. */
+  readonly bytes: number;
+  readonly freshBytes: number;
+  /** The nodes that could not be read. The backup still covers a majority of the replicas of every partition. */
+  readonly missing: readonly MissingNode[];
 }
 
 /**
@@ -80,10 +93,7 @@ export async function beginHistory(
  * Adds the next restore point. It is complete once its manifest exists, and only one run can create that. So of two runs
  * at once one fails, and a run that is killed leaves only objects that no manifest names.
  */
-export async function addRestorePoint(
-  options: RestorePointOptions,
-  history: History,
-): Promise<BackupResult<RestorePoint>> {
+export async function addRestorePoint(options: RestorePointOptions, history: History): Promise<AddedPoint> {
   const { target, encryption, run, nowMs, onProgress, onWarning } = options;
   const { store } = target;
   const id = (history.ids.at(-1) ?? 0) + 1;
@@ -121,7 +131,10 @@ export async function addRestorePoint(
     onWarning,
   });
   const isIntact = ({ object }: SegmentPart): boolean => !unusable.has(object);
-  return withClusterSnapshot(options, async ({ topology, snapshots, keys, unfinished, applications, missing }) => {
+  return withClusterSnapshot(options, async (snapshot) => {
+    const { topology, snapshots, keys, unfinished, applications, missing } = snapshot;
+    if (options.guardsEncryptedDisks && snapshot.hasEncryptedDisks && encryption === undefined && newest === undefined)
+      throw new CliError('encryption-needed', ExitCode.failed, WOULD_SHOW_DATA);
     requireNewestSide(topology.epoch, earlier, target.name);
     const storage = { earlier: base?.nodes ?? [], isIntact, storePart, onProgress };
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
@@ -166,6 +179,9 @@ export async function addRestorePoint(
     };
   });
 }
+
+const WOULD_SHOW_DATA =
+  'no backup is taken: the nodes encrypt their disks, and this backup would show all keys and values. Add --encrypt-to with a recipient from age-keygen, or --unencrypted';
 
 /** Writes the manifest. False if another run has taken the id. */
 async function commit(history: History, point: RestorePoint): Promise<boolean> {

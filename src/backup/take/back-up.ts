@@ -1,6 +1,6 @@
 import type { ScratchFile } from '../../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import { type BackupManifest, type KeysByDatabase, requireSameCluster } from '../backup-manifest.js';
+import { type KeysByDatabase, requireSameCluster } from '../backup-manifest.js';
 import { topologyOf } from '../cluster-snapshot.js';
 import { BackupContents } from '../contents/backup-contents.js';
 import type { ReadProgress } from '../contents/backup-logs.js';
@@ -9,8 +9,7 @@ import { type Pruned, prune, type Retention } from '../history/prune.js';
 import type { RestorePoint } from '../history/restore-point.js';
 import { withSpool } from '../spool.js';
 import { verifyFiles } from '../verify-backup.js';
-import { addRestorePoint, beginHistory, type RestorePointOptions } from './add-restore-point.js';
-import { type BackupResult, TooFewKeys, takeBackup } from './take-backup.js';
+import { type AddedPoint, addRestorePoint, beginHistory, type RestorePointOptions } from './add-restore-point.js';
 
 export interface BackUpOptions extends RestorePointOptions {
   readonly keep?: Retention | undefined;
@@ -20,33 +19,21 @@ export interface BackUpOptions extends RestorePointOptions {
   readonly openSpool: () => ScratchFile;
 }
 
-export interface BackUpResult extends BackupResult<BackupManifest | RestorePoint> {
-  /** Set in a target with restore points, unless pruning has failed. */
+export interface BackUpResult extends AddedPoint {
+  /** Set unless pruning has failed. */
   readonly pruned?: Pruned;
   readonly pruneFailure?: string;
 }
 
-/**
- * Backs a cluster up: as a new restore point, or in place of the single backup of a directory that has none and is asked
- * for none. A single backup is never replaced by one with under half of a database's keys, or by one that lacks a database;
- * both then become restore points.
- */
+/** Adds a restore point to a target, and prunes it. The single backup of a salvage or an older release becomes restore point 1. */
 export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
-  const { client, target, keep, encryption, isFull, nowMs, onWarning } = options;
-  const { disk, name } = target;
+  const { client, target, keep, nowMs, onWarning } = options;
   const found = await History.read(target);
   const newest = await found.newestReadable();
-  requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, name);
+  requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, target.name);
   checkEncryption(options, newest);
   for (const warning of found.warnings) onWarning(warning);
   const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options) };
-  if (disk !== undefined && !found.hasRestorePoints && keep === undefined && encryption === undefined && !isFull) {
-    try {
-      return await takeBackup({ ...options, disk, directory: name, formerKeys: former?.keys });
-    } catch (error) {
-      if (!(error instanceof TooFewKeys)) throw error;
-    }
-  }
   const result = await addRestorePoint(options, await beginHistory(options, found, former));
   const pruning = await prune(target, keep, nowMs(), onWarning).then(
     (pruned) => ({ pruned }),

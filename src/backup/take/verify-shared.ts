@@ -9,7 +9,7 @@ import { SEGMENTS_IN_FLIGHT } from '../history/store-logs.js';
 const SLICES = 24;
 const HOUR_MS = 3_600_000;
 
-export interface SharedVerdict {
+interface SharedVerdict {
   /** The objects on which the new backup must not build. */
   readonly unusable: ReadonlySet<string>;
   /** For the new manifest. */

@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { encryptionTo } from '../../backup/history/age.js';
 import type { Retention } from '../../backup/history/prune.js';
 import { type BackUpResult, backUp } from '../../backup/take/back-up.js';
@@ -24,6 +24,7 @@ interface BackupOptions extends DataOptions, TargetOptions {
   readonly to: string;
   readonly keep?: Retention;
   readonly encryptTo?: readonly string[];
+  readonly unencrypted?: true;
   readonly full?: true;
 }
 
@@ -34,10 +35,13 @@ const TIMEOUT_MS = 10_000;
 export function registerBackup(program: Command, context: CliContext): void {
   const command = program
     .command('backup')
-    .description('copy what the cluster holds into a directory or to S3; the next backup stores only what has changed')
+    .description('add a restore point to a directory or to S3; it stores only what has changed since the one before')
     .requiredOption('--to <target>', 'a directory, which is made when there is none, or s3://BUCKET/PREFIX')
     .option('--keep <amount>', 'keep so many restore points, or those of a time such as 14d', parseRetention)
     .option('--encrypt-to <recipient>', 'encrypt to this recipient of age (age1…); may be repeated', collect)
+    .addOption(
+      new Option('--unencrypted', 'begin plain backups although the nodes encrypt their disks').conflicts('encryptTo'),
+    )
     .option('--full', 'take a restore point that shares nothing with earlier ones')
     .addOption(instanceMetadataOption());
   addDataOptions(command, { timeout: '10s' }).action(async (options: BackupOptions) => {
@@ -55,6 +59,7 @@ export function registerBackup(program: Command, context: CliContext): void {
           ...{ client, target, encryption, isAlone, onWarning },
           keep: options.keep,
           isFull: options.full,
+          guardsEncryptedDisks: !options.unencrypted,
           run: newRunName(),
           nowMs: () => io.nowMs(),
           pause: (milliseconds) => io.pause(milliseconds),
@@ -85,7 +90,7 @@ function backupResultJson(directory: string, result: BackUpResult, warnings: rea
   const { manifest, missing, incremental, segments, bytes, freshBytes, pruned } = result;
   return {
     ...{ directory, incremental, segments, bytes, freshBytes, warnings },
-    restorePoint: 'id' in manifest ? manifest.id : null,
+    restorePoint: manifest.id,
     begun: manifest.begun,
     completed: manifest.completed,
     keys: manifest.keys ?? null,
@@ -106,11 +111,8 @@ function backupResultText(directory: string, result: BackUpResult, { keep }: Bac
   const { manifest, incremental, segments, bytes, freshBytes, pruned } = result;
   const nodes = manifest.nodes.map(({ number }) => number).join(', ');
   const fresh = incremental ? `; ${showBytes(freshBytes)} of it new since the backup before` : '';
-  const lines = [`${directory}: ${showBytes(bytes)} in ${segments} segments of the nodes ${nodes}${fresh}`];
-  if ('id' in manifest) {
-    const others =
-      keep === undefined ? ', and without --keep none is removed' : `, and ${pruned?.removed.length} pruned`;
-    lines.push(`This is restore point ${manifest.id}${pruned === undefined ? '' : `; ${pruned.left} kept${others}`}.`);
-  }
-  return `${lines.join('\n')}\n`;
+  const others = keep === undefined ? 'without --keep none is removed' : `${pruned?.removed.length} pruned`;
+  return `${directory}: ${showBytes(bytes)} in ${segments} segments of the nodes ${nodes}${fresh}
+This is restore point ${manifest.id}${pruned === undefined ? '' : `; ${pruned.left} kept, and ${others}`}.
+`;
 }

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { startDev, stopDev } from './dev-process.js';
@@ -80,16 +80,16 @@ test.serial(
     t.regex((await runMemDb(t, ['restore', '--from', backup, '--merge'], there)).stdout.toString(), /^0 keys restored/);
     t.is(await stopDev(fresh), 0);
 
-    const node = join(backup, 'nodes', readdirSync(join(backup, 'nodes'))[0]);
-    flip(join(node, readdirSync(node)[0]), 4242);
+    const { manifest } = JSON.parse(readFileSync(join(backup, 'points', '0000000003.json'), 'utf8'));
+    const { object } = manifest.nodes[0].segments[0].parts[0];
+    flip(join(backup, object), 42);
     const verified = await runMemDb(t, ['log', 'verify', backup, '--json'], here);
     t.is(verified.code, 1);
     const [damage] = JSON.parse(verified.stdout.toString()).damage;
-    t.true(damage.file.endsWith(readdirSync(node)[0]));
-    t.true(damage.offset <= 4242 && 4242 - damage.offset < 1000);
+    t.is(damage.file, object);
     const spoilt = await runMemDb(t, ['restore', '--from', backup, '--dry-run'], here);
     t.is(spoilt.code, 0);
-    t.regex(spoilt.stderr, /damaged at offset \d+.*is left out/s);
+    t.regex(spoilt.stderr, /has changed.*is left out/s);
     t.is((await runMemDb(t, ['log', 'verify', other], here)).code, 1);
   },
 );

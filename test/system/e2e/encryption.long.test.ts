@@ -46,7 +46,8 @@ test('a node encrypts its log, starts only with its key, and the tools read its 
   const db = await connect(node.url, { timeoutMs: 60_000 });
   await db.set('canary-name', 'canary-value');
   await db.close();
-  t.is((await memdb('backup', '--to', 'plain')).code, 0);
+  t.regex((await memdb('backup', '--to', 'plain')).text, /no backup is taken.*--unencrypted/);
+  t.is((await memdb('backup', '--to', 'plain', '--unencrypted')).code, 0);
   const status = (await memdb('status')).text;
   t.regex(status, new RegExp(`^disk +encrypted with key ${id} on node 1$`, 'm'));
   t.regex(status, /^warning +the data on disk is encrypted, but the last backup is not/m);

@@ -39,6 +39,9 @@ spec:
                 {{- range $backup.encryptTo }}
                 - {{ print "--encrypt-to=" . | quote }}
                 {{- end }}
+                {{- if $backup.unencrypted }}
+                - --unencrypted
+                {{- end }}
                 {{- if $backup.instanceMetadata }}
                 - --instance-metadata
                 {{- end }}

@@ -126,20 +126,19 @@ export class BackupActor {
       ...shared,
       client,
       target: this.#bucket?.target(true) ?? directory,
-      keep: this.#bucket && { count: 1 + this.#random.below(2) },
+      keep: { count: this.#bucket === undefined ? 1 : 1 + this.#random.below(2) },
       isAlone: this.#bucket === undefined,
       timeoutMs: TIMEOUT_MS,
     });
     this.taken++;
     journal.note(undefined, () => `a backup of ${bytes} bytes, ${freshBytes} of them fresh, is done`);
     const history = await History.require(this.#bucket?.target(false) ?? directory);
-    const point = await history.choose('id' in manifest ? { id: manifest.id } : undefined);
+    const point = await history.choose({ id: manifest.id });
     await withLocalBackup(history, point, shared, (backup) => {
       for (const { file, offset, reason } of damageIn(backup.manifest))
         this.#context.broken.add(`a backup is damaged: ${file} at ${offset}: ${reason}`);
       return this.#judge(client, backup, begun);
     });
-    if (!history.hasRestorePoints) return;
     const damaged = await History.require(this.#withDamage(history.target, point));
     await withLocalBackup(damaged, await damaged.choose({ id: point.id }), shared, (backup) =>
       this.#judge(client, backup, begun),
