@@ -163,6 +163,11 @@ export function keyIdOfApplication(name: string, salt: string): string {
   return `${name}.${salt.slice(0, KEY_ID_DIGITS)}`;
 }
 
+/** Whether an id has the form of that application's access keys, also of those that have ended. */
+export function isKeyOfApplication(keyId: string, name: string): boolean {
+  return keyId.startsWith(name) && /^\.[0-9a-f]{8}$/.test(keyId.slice(name.length));
+}
+
 export function ownerOfDatabase(all: readonly WireApplication[], database: number): WireApplication | undefined {
   return all.find(({ first, count }) => database >= first && database < first + count);
 }

@@ -11,6 +11,14 @@ export interface MemDbErrorOptions {
   readonly isLasting?: boolean | undefined;
   /** Id of the failed serial (linearizable) operation. Pass it to `resolve` to learn whether it was applied. */
   readonly operationId?: string | undefined;
+  readonly results?: readonly KeyResult[] | undefined;
+}
+
+/** What has become of one key of a batch. */
+interface KeyResult {
+  readonly key: string | Uint8Array;
+  readonly value: unknown;
+  readonly error: MemDbError | undefined;
 }
 
 /** A bundler may give a process several copies of this class, which share one client. */
@@ -44,6 +52,8 @@ export class MemDbError extends Error {
   declare readonly call?: string;
   /** The key, or the name of the counter or lock, of that call. */
   declare readonly key?: string | Uint8Array;
+  /** Set when a key of a `getMany`, `setMany` or `deleteMany` has failed: a value or an error for each of its keys, in their order. */
+  declare readonly results?: readonly KeyResult[];
 
   static {
     Object.defineProperty(MemDbError.prototype, BRAND, { value: true });
@@ -65,6 +75,8 @@ export class MemDbError extends Error {
     this.node = options.node;
     this.operationId = options.operationId;
     if (options.isLasting === true) this.isLasting = true;
+    // Not enumerable, so that a logged error shows no values.
+    if (options.results !== undefined) Object.defineProperty(this, 'results', { value: options.results });
   }
 }
 

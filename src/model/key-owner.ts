@@ -30,8 +30,3 @@ export function ownerOfKey({ id, rights }: OwnedKey): string {
 export function isSameOwner(key: OwnedKey, other: OwnedKey | undefined): boolean {
   return other !== undefined && ownerOfKey(key) === ownerOfKey(other);
 }
-
-/** Whether an id has the form of that application's access keys, also of those that have ended. */
-export function isKeyOfApplication(keyId: string, name: string): boolean {
-  return keyId.startsWith(name) && /^\.[0-9a-f]{8}$/.test(keyId.slice(name.length));
-}

@@ -1,6 +1,5 @@
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { all, failureOf, withClient } from './support/client-stage.js';
 
 /** An argument that only JavaScript lets through. */
@@ -43,32 +42,4 @@ test('malformed arguments are refused in every kind of database, and change noth
     await refuses(/by prefix/, () => client.watch(slip({ key: 'k' })));
     await refuses(/options are an object/, () => client.admin.kill(1, slip(true)));
     await refuses(/options are an object/, () => connect('', slip(5000)));
-  }));
-
-test('an option of another call is accepted, with one warning where it could mislead', (t) =>
-  withClient({}, async (_db, cluster) => {
-    const warnings: string[] = [];
-    const ports = {
-      ...cluster.world.createPorts('warned'),
-      warn: (text: string) => warnings.push(text.split('. ')[0]),
-    };
-    const db = libraryClient(cluster, ports, slip({ prefix: 'app:' }));
-    const shared = { timeoutMs: 900, ttlMs: 60_000, prefix: undefined, connectTimeoutMs: 900 };
-    for (let round = 0; round < 2; round++) {
-      await Promise.all([db.set('k', 'v', shared), db.get('k', shared), db.delete('k', shared)]);
-      await db.change('k', {}, shared);
-      await db.counter('c').add(1n, shared);
-      await db.delete('k', slip({ prefix: 'app:' }));
-      await db.database(16).set('k', 'v', slip({ token: 7 }));
-      db.election('e', slip({ timeoutMs: 900 }));
-    }
-    t.deepEqual(warnings, [
-      'The option prefix has no effect on connect',
-      'The option ttlMs has no effect on change',
-      'The option ttlMs has no effect on an add to a counter',
-      'The option prefix has no effect on a write',
-      'The option token has no effect on a write',
-      'The option timeoutMs has no effect on db.election',
-    ]);
-    await db.close();
   }));

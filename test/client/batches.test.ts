@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import { MemDbError, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
@@ -30,7 +31,7 @@ test('an empty batch has no results', async (t) => {
   t.deepEqual(await fake.settle(db.setMany(new Map())), []);
 });
 
-test('a key that fails in a batch gets its own error, and the batch call does not reject', async (t) => {
+test('a key that fails in a batch gets its own error, and the others go on', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -45,14 +46,16 @@ test('a key that fails in a batch gets its own error, and the batch call does no
     };
   }
   const results = await fake.settle(
-    db.setMany([
-      ['good', '1'],
-      ['bad', '12345'],
-      ['', 'x'],
-      ['k'.repeat(20_000), 'x'],
-      ['also good', '2'],
-      ['wrong', 5 as unknown as string],
-    ]),
+    resultsOf(
+      db.setMany([
+        ['good', '1'],
+        ['bad', '12345'],
+        ['', 'x'],
+        ['k'.repeat(20_000), 'x'],
+        ['also good', '2'],
+        ['wrong', 5 as unknown as string],
+      ]),
+    ),
   );
   t.deepEqual(
     results.map(({ error }) => error?.code),
@@ -95,7 +98,7 @@ test('on a lost connection a getMany fails over, and the keys of a setMany fail 
   t.true(values.every(({ value }) => value === 'old'));
   await fake.pass(2000);
   const sentKeys: string[] = [];
-  const results = await fake.settle(db.setMany(names.map((key) => [key, 'new'] as const)));
+  const results = await fake.settle(resultsOf(db.setMany(names.map((key) => [key, 'new'] as const))));
   for (const { entries } of fake.cluster.requests) {
     for (const { key, value } of entries) if (new TextDecoder().decode(value) === 'new') sentKeys.push(key);
   }
@@ -180,13 +183,15 @@ test('every key of an unanswered batch fails at the deadline: unknown for writes
   const db = await fake.connect();
   for (const server of fake.cluster.servers) server.script = ({ key }) => (key === '' ? undefined : 'handled');
   const written = await fake.settle(
-    db.setMany(
-      names.map((key) => [key, 'x'] as const),
-      { timeoutMs: 200 },
+    resultsOf(
+      db.setMany(
+        names.map((key) => [key, 'x'] as const),
+        { timeoutMs: 200 },
+      ),
     ),
   );
   t.true(written.every(({ error }) => error?.code === 'timeout' && error.outcome === 'unknown'));
-  const read = await fake.settle(db.getMany(names, { timeoutMs: 200 }));
+  const read = await fake.settle(resultsOf(db.getMany(names, { timeoutMs: 200 })));
   t.true(read.every(({ error }) => error?.code === 'timeout' && error.outcome === 'not-applied'));
   t.is(db.stats.inProgress, 0);
 });
@@ -196,9 +201,11 @@ test('an aborted batch fails every unfinished key and releases its resources', a
   const db = await fake.connect();
   for (const server of fake.cluster.servers) server.script = ({ key }) => (key === '' ? undefined : 'handled');
   const controller = new AbortController();
-  const batch = db.setMany(
-    names.map((key) => [key, 'x'] as const),
-    { signal: controller.signal },
+  const batch = resultsOf(
+    db.setMany(
+      names.map((key) => [key, 'x'] as const),
+      { signal: controller.signal },
+    ),
   );
   await fake.pass(10);
   controller.abort();

@@ -1,4 +1,5 @@
 import type { Client, Database } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import { BATCH_ITEMS_MAX } from '@memdb/protocol';
 import { z } from 'zod';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
@@ -10,8 +11,8 @@ const Typed = z.union([z.int(), z.object({ n: z.int().default(7) })]);
 const LONG_VALUE = 'x'.repeat(30_000);
 
 const setMany = (value: string) => (db: Database, keys: string[]) =>
-  db.setMany(keys.map((key) => [key, key.startsWith('long') ? LONG_VALUE : value]));
-const getMany = (db: Database, keys: string[]) => db.getMany(keys);
+  resultsOf(db.setMany(keys.map((key) => [key, key.startsWith('long') ? LONG_VALUE : value])));
+const getMany = (db: Database, keys: string[]) => resultsOf(db.getMany(keys));
 const upTo = (size: number) => (names: number) => Array.from({ length: size - names }, (_, at) => `filler${at}`);
 
 const OF_ALL_KEYS: Calls<Database> = {
@@ -24,14 +25,18 @@ const OF_ALL_KEYS: Calls<Database> = {
   delete: each((db, key) => db.delete(key)),
   cas: each((db, key) => db.cas(key, '1', '4')),
   compareAndSet: each((db, key) => db.compareAndSet(key, { expected: undefined, next: '5' })),
-  getMany: each(async (db, key) => (await db.getMany(['other', key])).map(({ value, error }) => error?.code ?? value)),
+  getMany: each(async (db, key) =>
+    (await resultsOf(db.getMany(['other', key]))).map(({ value, error }) => error?.code ?? value),
+  ),
   setMany: each(
     async (db, key) =>
       (
-        await db.setMany([
-          [key, '6'],
-          [`${key}+`, ''],
-        ])
+        await resultsOf(
+          db.setMany([
+            [key, '6'],
+            [`${key}+`, ''],
+          ]),
+        )
       )[0].error?.code,
   ),
   'json.get': each((db, key) => db.json(Typed).get(key)),

@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { keyOf, keysOfAllKinds } from '../harness/support/restricted-keys.js';
 import { all, clientOn, failureOf, withClient } from './support/client-stage.js';
@@ -23,7 +24,9 @@ test('a restricted key has the rights of Redis commands in databases, transactio
         t.regex(await failureOf(overstep), REFUSED);
       }
       t.deepEqual(
-        (await bank.getMany(['shop:a', 'other:a', 'catalog:a'])).map(({ value, error }) => value ?? error?.code),
+        (await resultsOf(bank.getMany(['shop:a', 'other:a', 'catalog:a']))).map(
+          ({ value, error }) => value ?? error?.code,
+        ),
         ['1', 'not-permitted', '1'],
       );
       t.deepEqual((await all(bank.keys())).sort(), ['catalog:a', 'shop:a']);

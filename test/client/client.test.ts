@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import { Consistency, type MemDbError, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
@@ -194,7 +195,7 @@ test('a time to live is a whole number of milliseconds up to ten years; anything
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const ttlMs of [0, -1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 315_360_000_001]) {
-    const [{ error }] = await fake.settle(db.setMany([['a', 'x']], { ttlMs }));
+    const [{ error }] = await fake.settle(resultsOf(db.setMany([['a', 'x']], { ttlMs })));
     for (const refused of [await fake.failure(db.set('a', 'x', { ttlMs })), error]) {
       t.is(refused?.code, 'bad-request');
       t.is(refused?.outcome, 'not-applied');
@@ -209,7 +210,7 @@ test('expiresAt must be a Date after 1970, and cannot be combined with ttlMs', a
   const db = await fake.connect();
   const wrong = [new Date(0), new Date(Number.NaN), 1_800_000_000_000, '2027-01-31T12:00Z', null] as Date[];
   for (const options of [...wrong.map((expiresAt) => ({ expiresAt })), { expiresAt: new Date(1), ttlMs: 1 }]) {
-    const [{ error }] = await fake.settle(db.setMany([['a', 'x']], options));
+    const [{ error }] = await fake.settle(resultsOf(db.setMany([['a', 'x']], options)));
     const single = [await fake.failure(db.set('a', 'x', options)), await fake.failure(db.cas('a', 'x', 'y', options))];
     for (const refused of [...single, error]) {
       t.like(refused, { code: 'bad-request', outcome: 'not-applied' });

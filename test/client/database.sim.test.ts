@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { all, failureOf, pass, withClient } from './support/client-stage.js';
@@ -30,14 +31,17 @@ for (const number of [0, 3, 16]) {
       t.false(await own.contains('brief'));
 
       const entries = Array.from({ length: 1200 }, (_, index) => [`k*${index}`, `${index}`] as const);
-      const stored = await own.setMany([['', 'x'], ['long', 'x'.repeat(4097)], ...entries]);
+      const stored = await resultsOf(own.setMany([['', 'x'], ['long', 'x'.repeat(4097)], ...entries]));
       t.deepEqual(
         stored.flatMap(({ key, error }) => (error === undefined ? [] : [key, error.code])),
         ['', 'key-empty', 'long', 'value-too-large'],
       );
       t.is(await own.hash('h').setMany([['f', 'v']]), 1);
       t.deepEqual(
-        (await own.getMany(['k*7', 'none', 'h'])).map(({ key, value, error }) => [key, value ?? error?.code]),
+        (await resultsOf(own.getMany(['k*7', 'none', 'h']))).map(({ key, value, error }) => [
+          key,
+          value ?? error?.code,
+        ]),
         [
           ['k*7', '7'],
           ['none', undefined],

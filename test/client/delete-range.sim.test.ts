@@ -1,4 +1,5 @@
 import type { Database, MemDbError } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import { createApplication } from '../provisioning/staged-applications.js';
 import { all, staged } from './support/staged.js';
 
@@ -20,7 +21,7 @@ for (const number of [0, 3, 16]) {
       ]);
       const [, results] = await Promise.all([
         database.set('plain', 'v'),
-        database.deleteMany(new Set(['plain', '', 'serial', 'hash', 'none', 'again'])),
+        resultsOf(database.deleteMany(new Set(['plain', '', 'serial', 'hash', 'none', 'again']))),
         database.set('again', 'v'),
       ]);
       t.deepEqual(
@@ -78,7 +79,9 @@ staged('a deleteRange that fails after some keys says so, and its repeat deletes
 
 async function fillUp(database: Pick<Database, 'setMany'>, pause: () => Promise<void>): Promise<number> {
   for (let [round, stored] = [0, 0]; ; round++) {
-    const results = await database.setMany(pairsOf(namesOf(`k:${round}:${'n'.repeat(200)}`, 100), 'v'.repeat(200)));
+    const results = await resultsOf(
+      database.setMany(pairsOf(namesOf(`k:${round}:${'n'.repeat(200)}`, 100), 'v'.repeat(200))),
+    );
     stored += results.filter(({ error }) => error === undefined).length;
     if (results.every(({ error }) => error?.code === 'memory-full')) return stored;
     await pause();

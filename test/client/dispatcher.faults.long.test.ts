@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import { MemDbError, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
@@ -189,7 +190,7 @@ test('under random faults a batch has a result for every key, and not-applied ke
         };
       }
       const keys = Array.from({ length: 200 }, (_, index) => `key:${index}`);
-      const results = await fake.settle(db.setMany(keys.map((key) => [key, 'x'] as const)));
+      const results = await fake.settle(resultsOf(db.setMany(keys.map((key) => [key, 'x'] as const))));
       t.deepEqual(
         results.map(({ key }) => key),
         keys,

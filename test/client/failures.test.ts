@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import { Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
@@ -118,7 +119,7 @@ test('a signal option that is not an AbortSignal is refused at once, and leaks n
     ]) {
       t.is((await fake.failure(call())).code, 'bad-request');
     }
-    t.is((await fake.settle(db.getMany(['a'], { signal })))[0]?.error?.code, 'bad-request');
+    t.is((await fake.settle(resultsOf(db.getMany(['a'], { signal }))))[0]?.error?.code, 'bad-request');
   }
   t.is(db.stats.inProgress, 0);
   // Past the time limit of all of them.
@@ -196,7 +197,7 @@ test('an abort signal shared by many operations gets one listener, and aborts al
     add(...parameters);
   };
   const reads = Array.from({ length: 20 }, (_, index) => db.get(`k${index}`, { signal }));
-  const batch = db.getMany(['a', 'b', 'c', 'd'], { signal });
+  const batch = resultsOf(db.getMany(['a', 'b', 'c', 'd'], { signal }));
   await fake.pass(20);
   t.is(listeners, 1);
   controller.abort();
@@ -214,7 +215,7 @@ test('close waits for calls in flight, and later calls fail with outcome not-app
   await fake.settle(write);
   await fake.settle(closed);
   t.is((await fake.failure(db.get('a'))).code, 'client-closed');
-  const [result] = await fake.settle(db.getMany(['a']));
+  const [result] = await fake.settle(resultsOf(db.getMany(['a'])));
   t.is(result?.error?.code, 'client-closed');
   t.true(fake.cluster.servers.every((server) => server.sessions.size === 0));
   await fake.settle(db.close());

@@ -14,7 +14,7 @@ async function updated<Output>(
   stored: unknown,
   change: (value: Output) => unknown,
 ): Promise<string> {
-  const codec = new JsonCodec(schema, {});
+  const codec = new JsonCodec(schema);
   const opened = await codec.open(Buffer.from(typeof stored === 'string' ? stored : JSON.stringify(stored)));
   const { text, value } = await opened.encode(change(opened.value as Output));
   if (JSON.stringify(await codec.decode(Buffer.from(text))) !== JSON.stringify(value))
@@ -63,7 +63,7 @@ test('an update removes what its function removes, and takes a changed field as 
 test('an update leaves what the schema has turned into another type', async (t) => {
   const tags = z.array(z.string()).transform((all) => new Set(all));
   const schema = z.object({ tags, big: z.coerce.bigint().optional(), n: z.int() });
-  const codec = new JsonCodec(schema, {});
+  const codec = new JsonCodec(schema);
   const open = () => codec.open(Buffer.from('{"tags":["a"],"big":"7","n":1}'));
   const first = await open();
   t.is((await first.encode({ ...first.value, n: 2 } as never)).text, '{"tags":["a"],"big":"7","n":2}');
@@ -233,7 +233,7 @@ test('a large record takes no more validations than a small one', async (t) => {
   const counted = <Schema extends z.ZodType>(schema: Schema) => schema.refine(() => ++validations);
   const record = (value: unknown) => Object.fromEntries(Array.from({ length: 300 }, (_, at) => [`k${at}`, value]));
   const items = counted(z.record(z.string(), z.object({ id })));
-  t.is(`${new JsonCodec(items, {}).encode(record({}) as never)}`.match(/"id"/g)?.length, 300);
+  t.is(`${new JsonCodec(items).encode(record({}) as never)}`.match(/"id"/g)?.length, 300);
   const prices = counted(z.record(z.string(), cents));
   t.is(await updated(prices, record(1), () => record(2)), JSON.stringify(record(2)));
   t.true(validations < 20, `${validations}`);
@@ -263,9 +263,7 @@ test('an array that its schema sorts can be updated, and one that it filters can
 });
 
 test('set stores the input and the defaults that the schema takes, and nothing that it computes', (t) => {
-  const warnings: string[] = [];
-  const stored = <Input>(schema: StandardSchema<Input, unknown>, value: Input) =>
-    new JsonCodec(schema, { warn: (message) => warnings.push(message) }).encode(value);
+  const stored = <Input>(schema: StandardSchema<Input, unknown>, value: Input) => new JsonCodec(schema).encode(value);
   const at = z.number().default(() => 5);
   t.is(stored(z.object({ price: cents, at }), { price: 3 }), '{"price":3,"at":5}');
   t.is(stored(z.object({ at: at.transform((ms) => new Date(ms)) }), {}), '{"at":5}');
@@ -288,14 +286,15 @@ test('set stores the input and the defaults that the schema takes, and nothing t
   t.is(stored(z.object({ trimmed }), {} as never), '{"trimmed":"x"}');
   const byTime = z.array(z.object({ n: z.int(), at })).transform((all) => all.toSorted((a, b) => a.n - b.n));
   t.is(stored(byTime, [{ n: 2 }, { n: 1, at: 7 }]), '[{"n":2},{"n":1,"at":7}]');
-  t.deepEqual(warnings, []);
-  t.is(stored(z.object({ at: z.date().default(() => new Date()) }), {}), '{}');
-  t.regex(warnings.join(), /^The default of "at" cannot be stored/);
+  t.throws(() => stored(z.object({ at: z.date().default(() => new Date()) }), {}), {
+    code: 'bad-request',
+    message: /default of "at" cannot be stored/,
+  });
 });
 
 test('an asynchronous schema has its defaults stored too', async (t) => {
   const schema = z.object({ id, n: z.int() }).refine(async ({ n }) => n > 0);
-  t.deepEqual(Object.keys(JSON.parse(await new JsonCodec(schema, {}).encode({ n: 1 }))), ['n', 'id']);
+  t.deepEqual(Object.keys(JSON.parse(await new JsonCodec(schema).encode({ n: 1 }))), ['n', 'id']);
   t.regex(await updated(schema, { n: 1, x: 1 }, (one) => ({ ...one, n: 2 })), /^{"n":2,"x":1,"id":"/);
 });
 
@@ -306,7 +305,7 @@ test('a default inside a default is stored, and so are a caught and a coerced on
     isOn: z.coerce.boolean().default(true),
   });
   const expected = '{"meta":{"createdAt":5},"seenAt":6,"isOn":true}';
-  t.is(await new JsonCodec(schema, {}).encode({} as never), expected);
+  t.is(await new JsonCodec(schema).encode({} as never), expected);
   t.is(await updated(schema, {}, (value) => value), expected);
 });
 
@@ -315,7 +314,7 @@ test("a schema's checks see only what the program or the schema itself has suppl
   const isKnown = async (region: unknown) => seen.add(region);
   for (const field of [z.coerce.string(), z.custom<string>()]) {
     const schema = z.object({ region: field.default('eu').refine(isKnown), price: cents.optional() });
-    t.is(await new JsonCodec(schema, {}).encode({}), '{"region":"eu"}');
+    t.is(await new JsonCodec(schema).encode({}), '{"region":"eu"}');
     t.is(await updated(schema, { price: 1 }, (one) => ({ ...one, price: 2 })), '{"price":2,"region":"eu"}');
   }
   t.deepEqual([...seen], ['eu']);
@@ -327,7 +326,7 @@ test('a field that the schema computes anew at each read keeps no default from b
     const schema = z
       .object({ id, n: z.int() })
       .transform((one) => ({ ...one, age: Math.floor(reads++ / readsForEachTick) }));
-    const codec = new JsonCodec(schema, { warn: (message) => t.fail(message) });
+    const codec = new JsonCodec(schema);
     let text = await codec.encode({ n: 0 });
     const first = JSON.parse(text).id;
     for (let n = 1; n < 8; n++) {
@@ -353,11 +352,11 @@ test('a changed field that the schema normalizes is stored as given', async (t) 
 test('a Date under z.date() is refused with the way out, and issues of null are none', async (t) => {
   const schema = z.object({ log: z.array(z.object({ at: z.date().optional() })) });
   const advice = { code: 'bad-request', message: /log\.0\.at: .* z\.coerce\.date\(\)/ };
-  t.throws(() => new JsonCodec(schema, {}).encode({ log: [{ at: new Date() }] }), advice);
+  t.throws(() => new JsonCodec(schema).encode({ log: [{ at: new Date() }] }), advice);
   await t.throwsAsync(
     updated(schema, { log: [] }, () => ({ log: [{ at: new Date() }] })),
     advice,
   );
   const lenient = { '~standard': { validate: (value: unknown) => ({ value, issues: null as never }) } };
-  t.is(new JsonCodec(lenient, {}).encode(1), '1');
+  t.is(new JsonCodec(lenient).encode(1), '1');
 });

@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import { databaseKeyPrefix } from '@memdb/protocol';
 import { z } from 'zod';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
@@ -126,7 +127,7 @@ for (const number of [0, 16])
       t.truthy((await db.database(number).getVersion('a')).expiresAt);
       await t.throwsAsync(items.setIfAbsent('b', { left: -1 }), { code: 'bad-request' });
       await db.database(number).set('text', 'no JSON');
-      const results = await items.getMany(['a', 'b', 'text', '']);
+      const results = await resultsOf(items.getMany(['a', 'b', 'text', '']));
       t.deepEqual(
         results.map(({ value, error }) => error?.code ?? value),
         [{ left: 1 }, undefined, 'wrong-type', 'key-empty'],

@@ -1,8 +1,9 @@
 import { libraryClient } from '../harness/simulator/actors/connections.js';
+import { createApplication } from '../provisioning/staged-applications.js';
 import { all, staged } from './support/staged.js';
 
 staged(
-  'keyPrefix is before every name outside atomic databases, and in no result',
+  'keyPrefix is before every name and in no result, and bars atomic databases',
   {},
   async (t, { db, cluster, world }) => {
     const shop = libraryClient(cluster, world.createPorts('shop'), { keyPrefix: 'shop:' });
@@ -16,14 +17,12 @@ staged(
     await shop.json().update('g', () => 6);
     await shop.counter('n').add(1n);
     await shop.database(3).set('h', '7');
-    await shop.atomic().set('i', '8');
+    for (const open of [() => shop.atomic(), () => shop.database(16)])
+      t.throws(open, { code: 'bad-request', message: /does not reach into atomic databases/ });
     t.deepEqual((await all(shop.keys())).sort(), [...'abcdefg']);
     t.deepEqual((await all(db.database(0).keys())).sort(), ['a', ...[...'abcdefg'].map((name) => `shop:${name}`)]);
     t.deepEqual([await all(shop.counters()), await all(db.counters())], [['n'], ['shop:n']]);
-    t.deepEqual(
-      [await db.database(3).get('shop:h'), await db.database(16).get('i'), (await shop.quorumGet('a')).value],
-      ['7', '8', '1'],
-    );
+    t.deepEqual([await db.database(3).get('shop:h'), (await shop.quorumGet('a')).value], ['7', '1']);
     t.deepEqual(await all(shop.database(3).entries()), [{ key: 'h', value: '7' }]);
     const watch = shop.watch({ prefix: 'a' });
     await watch.next();
@@ -37,4 +36,14 @@ staged('atomic(n) is a database of the access key', {}, async (t, stage) => {
   await Promise.all([own.atomic(1).set('a', '1'), own.atomic(1).hash('h').set('f', 'v')]);
   t.deepEqual((await all(stage.db.database(41).keys())).sort(), ['a', 'h']);
   await t.throwsAsync(own.atomic(2).get('a'), { message: /0 to 1, and not 2/ });
+});
+
+staged("only an application's own keyPrefix goes with its atomic databases", {}, async (t, stage) => {
+  await (await createApplication(stage, 'shop', { memory: 2 ** 20, databases: 1 })).atomic().set('a', '1');
+  const key = { id: 'shop.0123abcd', secret: new Uint8Array(32) };
+  for (const keyPrefix of ['shop:acme:', 'shop', 'blog:']) {
+    const tenant = libraryClient(stage.cluster, stage.ports, { key, keyPrefix });
+    t.throws(() => tenant.atomic(), { code: 'bad-request' });
+    await tenant.close();
+  }
 });

@@ -1,3 +1,4 @@
+import { resultsOf } from '@memdb/client/tools';
 import { cutOff } from './support/client-stage.js';
 import { staged } from './support/staged.js';
 
@@ -38,7 +39,7 @@ staged('close waits for the calls that wait for their turn', {}, async (t, stage
 staged('a call that waits for its turn has its time limit and its signal', {}, async (t, { db, cluster, world }) => {
   const database = db.database(16);
   cutOff(cluster, 'operator');
-  const first = database.setMany(pairs(2, 'a'));
+  const first = resultsOf(database.setMany(pairs(2, 'a')));
   const stopper = new AbortController();
   const aborted = t.throwsAsync(database.set('k1', 'b', { signal: stopper.signal }), { code: 'aborted' });
   const late = t.throwsAsync(database.set('k0', 'b', { timeoutMs: 100 }), { code: 'timeout' });
@@ -69,10 +70,12 @@ staged(
 staged('a setMany that is repeated without a forbidden key keeps its place', {}, async (t, stage) => {
   const database = (await stage.restricted({ write: ['k'], read: ['k'] })).database(16);
   const mixed = (value: string) =>
-    database.setMany([
-      ['k0', value],
-      ['other', value],
-    ]);
+    resultsOf(
+      database.setMany([
+        ['k0', value],
+        ['other', value],
+      ]),
+    );
   const [first, second] = await Promise.all([mixed('a'), mixed('b')]);
   t.deepEqual(
     [codes(first), codes(second), await database.get('k0')],

@@ -27,19 +27,22 @@ test('an unknown option is refused with a suggestion of the nearest name', async
     () => db.set('k', 'b', { consistency: 'serial', ttl: 1 } as object),
     () => db.counter('c').add(1n, { level: 'one' } as object),
     () => db.keys({ prefx: 'a' } as object).next(),
+    () => db.setMany([['k', 'v']], { ttl: 1 } as object),
     () => db.explain('k', { timeout: 1 } as object),
   ]) {
-    await t.throwsAsync(fake.settle<unknown>(call()), { message: /there is no option/ }, String(call));
+    await t.throwsAsync(
+      fake.settle<unknown>(Promise.resolve().then<unknown>(call)),
+      { message: /there is no option/ },
+      String(call),
+    );
   }
-  const [many] = await fake.settle(db.setMany([['k', 'v']], { ttl: 1 } as object));
-  t.regex(many?.error?.message ?? '', /there is no option ttl/);
   t.is(await fake.settle(db.get('k')), undefined);
 });
 
-test('options of other methods and undefined options are accepted, so programs can share one object', async (t) => {
+test('limits and undefined options are accepted, so programs can share one object', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
-  const shared = { ttlMs: 60_000, prefix: 'a', replies: 'all', connectTimeoutMs: 1000, ttl: undefined } as object;
+  const shared = { timeoutMs: 1000, prefix: undefined, ttl: undefined } as object;
   await fake.settle(db.set('k', 'v', shared));
   t.is(await fake.settle(db.get('k', shared)), 'v');
 });

@@ -1,5 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Client } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import {
   ABOVE_ALL_NAMES,
   byteText,
@@ -254,7 +255,7 @@ test('a refusal names the missing right, and shows a name as printable text', as
 test('each item of a batch is checked by itself', async (t) => {
   const { node } = await start(t);
   const [shop, full] = [await nativeClientOf(t, node, 'shop'), await nativeClientOf(t, node, 'full')];
-  const results = await shop.setMany(AREAS.map((area) => [`${area}k`, 'v']));
+  const results = await resultsOf(shop.setMany(AREAS.map((area) => [`${area}k`, 'v'])));
   t.deepEqual(
     results.map(({ error }) => error?.code),
     [undefined, 'not-permitted', 'not-permitted'],

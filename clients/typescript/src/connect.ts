@@ -1,9 +1,11 @@
 import { parseUrl } from '@memdb/protocol';
-import { checkedOptions } from './calls/arguments.js';
+import { checkedOptions, checkSignal } from './calls/arguments.js';
 import { checkTarget } from './calls/settings.js';
 import { type Client, createClient } from './client.js';
 import type { ClientOptions, ConnectOptions } from './options.js';
 import { createNodePorts } from './platform/node-ports.js';
+import { abortedBeforeStartError } from './request/failures.js';
+import { onAbort } from './request/on-abort.js';
 
 /**
  * Connects to a cluster. Resolves once one node has answered and the topology is known. The other nodes get another
@@ -29,11 +31,20 @@ export async function connect(
     ...(typeof target === 'string' ? optionsOf(target) : checkTarget(target)),
     ...Object.fromEntries(given),
   };
-  const { tls } = merged;
+  const { tls, signal } = merged;
   const ports = createNodePorts(tls === true ? {} : tls === false ? undefined : tls);
+  if (signal !== undefined) checkSignal(signal);
+  if (signal?.aborted) throw abortedBeforeStartError(signal);
   const client = createClient({ ...merged, ports });
-  await client.ready();
-  return client;
+  const stopListening = onAbort(signal, () => void client.close());
+  try {
+    await client.ready();
+    return client;
+  } catch (error) {
+    throw signal?.aborted ? abortedBeforeStartError(signal) : error;
+  } finally {
+    stopListening();
+  }
 }
 
 /** Parses a connection URL into connect options. */

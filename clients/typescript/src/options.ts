@@ -35,10 +35,15 @@ export interface ClientOptions {
    * Default: the zone with the shortest measured round trip.
    */
   readonly zone?: string | undefined;
-  /** Put before the names of keys, counters and locks, and left out of listings and watches. Atomic databases get none. */
+  /**
+   * Put before the names of keys, counters and locks, and left out of listings and watches. It does not reach into atomic databases, so
+   * those are refused under any prefix but an application's own.
+   */
   readonly keyPrefix?: string | undefined;
   /** Milliseconds that `connect` waits for a node to answer. Default 5,000. */
   readonly connectTimeoutMs?: number;
+  /** Ends the wait of `connect` with the error `aborted`. It does not close a client that is connected. */
+  readonly signal?: AbortSignal;
   /**
    * Number of pipelined connections to each node, 1 to 16. Default 1. Writes to one key always use the same connection.
    *
@@ -80,8 +85,7 @@ export interface ConnectOptions extends ClientOptions {
 /**
  * Options that every operation accepts.
  *
- * A call ignores the options of other calls, so that a program can share one object of options. Where that could
- * mislead, the client emits one process warning of the type `MemDbWarning`.
+ * A call fails with `bad-request` for an option that it would not honour, unless the value of that option is undefined.
  */
 export interface OperationOptions {
   /** Milliseconds this operation may take, retries included. Default: the client's `timeoutMs`. */
@@ -128,8 +132,8 @@ export interface EntriesOptions extends KeysOptions, ReadOptions {
   readonly cursor?: string | null | undefined;
 }
 
-/** The options of one handle of a counter. By default its adds are plain, and count for ever. */
-export interface CounterOptions {
+/** The options of one handle of a counter. By default its adds are plain, and count for ever. Its limits are the default of its calls. */
+export interface CounterOptions extends OperationOptions {
   /**
    * The default consistency of the handle's calls. With `serial` each add counts exactly once and returns the sum, also
    * while a node fails.

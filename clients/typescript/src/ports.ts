@@ -80,6 +80,4 @@ export interface ClientPorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly transport: Transport;
-  /** Tells the programmer of a likely mistake. */
-  warn?(message: string): void;
 }

@@ -1,9 +1,8 @@
 import { join } from 'node:path';
 import type { Client, ConsistencyLevel } from '@memdb/client';
-import { formatUrl, keyPrefixOf, MemDbError, parseUrl } from '@memdb/protocol';
+import { formatUrl, isKeyOfApplication, keyPrefixOf, MemDbError, parseUrl } from '@memdb/protocol';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
-import { isKeyOfApplication } from '../../model/key-owner.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import type { ClusterOrigin } from '../../terminal/failure.js';

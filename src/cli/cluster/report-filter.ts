@@ -1,11 +1,10 @@
 import type { Client } from '@memdb/client';
 import { type ShownKey, shownKeyOf } from '@memdb/client/tools';
-import { type ApplicationSummary, keyPrefixOf, summarizeApplication } from '@memdb/protocol';
+import { type ApplicationSummary, isKeyOfApplication, keyPrefixOf, summarizeApplication } from '@memdb/protocol';
 import { requireDatabase } from '../../migrate/key-address.js';
 import { knownApplications } from '../../migrate/target/known-applications.js';
 import { type DatabaseOwner, databaseName } from '../../model/database-names.js';
 import { DatabaseRange } from '../../model/database-range.js';
-import { isKeyOfApplication } from '../../model/key-owner.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { PlaceOptions } from './place.js';
 

@@ -1,4 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import { lifetimeUntil, type RespValue } from '@memdb/protocol';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import type { KeyEntry, StringEntry } from '../entry.js';
@@ -46,9 +47,11 @@ export class PlainStore implements BatchStore<StringEntry> {
     const lasting = items.filter(({ expiresAtMs }) => expiresAtMs === undefined);
     const expiring = items.filter(({ expiresAtMs }) => expiresAtMs !== undefined);
     const [results, single] = await Promise.all([
-      client.setMany(
-        lasting.map(({ key, value }) => [key, value] as const),
-        { timeoutMs },
+      resultsOf(
+        client.setMany(
+          lasting.map(({ key, value }) => [key, value] as const),
+          { timeoutMs },
+        ),
       ),
       Promise.all(expiring.map((item) => this.#setWithExpiry(client, item))),
     ]);

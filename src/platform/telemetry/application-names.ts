@@ -1,5 +1,5 @@
+import { isKeyOfApplication } from '@memdb/protocol';
 import { type DatabaseOwners, databaseName, ownedAs } from '../../model/database-names.js';
-import { isKeyOfApplication } from '../../model/key-owner.js';
 import type { LogFields } from '../../ports/telemetry.js';
 import type { LabelledCell, MetricFamily } from './metric-registry.js';
 

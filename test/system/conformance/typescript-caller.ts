@@ -14,8 +14,8 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   delete: (db, key) => db.delete(key),
   'set-twice': async (db, key) =>
     (await Promise.all(['1', '2'].map((value) => resultText(db.set(key, value))))).join(', '),
-  'get-many': async (db, key) => only(await db.getMany([key])),
-  'set-many': async (db, key) => only(await db.setMany([[key, 'new']])),
+  'get-many': async (db, key) => (await db.getMany([key]))[0].value,
+  'set-many': async (db, key) => (await db.setMany([[key, 'new']]))[0].value,
   add: (db, key) => db.counter(key).add(1n),
   'counter-get': (db, key) => db.counter(key).get(),
   'serial-set': (db, key) => db.set(key, 'new', { consistency: 'serial' }),
@@ -49,11 +49,6 @@ async function resultText(call: Promise<unknown>): Promise<string> {
     if (!(error instanceof MemDbError)) throw error;
     return `${error.code} ${error.outcome}${error.operationId === undefined ? '' : ' id'}`;
   }
-}
-
-function only([{ value, error }]: readonly { value: unknown; error: MemDbError | undefined }[]): unknown {
-  if (error !== undefined) throw error;
-  return value;
 }
 
 function resolved(db: Client, call: Promise<unknown>): Promise<unknown> {

@@ -1,6 +1,7 @@
 import { appendFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { loadConfig } from '../../../src/config/load-config.js';
 import { damagedLogError } from '../../../src/daemon/start-error.js';
@@ -52,7 +53,7 @@ test('a single node with a corrupt log advises a salvage, which recovers all und
   t.is(restored.code, 1, restored.stderr);
   t.regex(restored.stderr, /damaged/);
   const again = await connect(node.url, { timeoutMs: 30_000 });
-  const found = await again.getMany(Array.from({ length: KEYS }, (_, index) => `k${index}`));
+  const found = await resultsOf(again.getMany(Array.from({ length: KEYS }, (_, index) => `k${index}`)));
   await again.close();
   t.deepEqual(
     found.flatMap(({ value }, index) => (value === 'value' ? [] : [index])),

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { type Client, connect } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import test, { type ExecutionContext } from 'ava';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
 import { FORMAT_HIGHEST } from '../../../src/model/cluster-format.js';
@@ -502,9 +503,11 @@ async function showsLimit(
   await tile('Headroom').waitFor();
   let keys = 0;
   const write = () =>
-    db.setMany(
-      Array.from({ length: 1000 }, () => [`full:${keys++}`, 'v'] as const),
-      { timeoutMs: 3000 },
+    resultsOf(
+      db.setMany(
+        Array.from({ length: 1000 }, () => [`full:${keys++}`, 'v'] as const),
+        { timeoutMs: 3000 },
+      ),
     );
   for (let stored = 0; ; ) {
     const results = await write();

@@ -1,4 +1,5 @@
 import type { Client } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { seededRandom } from '../../harness/support/seed.js';
 import { hold } from './events.js';
@@ -21,7 +22,7 @@ const MEASURED_MS = 2000;
 /** Keys that are written once, many at a time. */
 async function fill(client: Client, ledger: Ledger): Promise<void> {
   const writes = Array.from({ length: KEYS }, (_, index) => ledger.beginSet(`filled ${index}`, VALUE_BYTES));
-  const results = await client.setMany(writes.map(({ key, value = '' }) => [key, value]));
+  const results = await resultsOf(client.setMany(writes.map(({ key, value = '' }) => [key, value])));
   for (const [index, write] of writes.entries()) {
     const error = results[index]?.error;
     if (error === undefined) ledger.acknowledged(write);

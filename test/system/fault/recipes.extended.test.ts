@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { connect } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { startCluster } from '../../../src/cli/testing.js';
 import { deadlineMs, hold } from './events.js';
@@ -27,9 +28,11 @@ test("the guide's events and limiter hold until their application is full, with 
       const user = begun % USERS;
       return { user, key: `event:user${user}:${new Date(1.8e12 + 1000 * begun++).toISOString()}:${randomUUID()}` };
     });
-    const results = await db.setMany(
-      events.map(({ key }) => [key, 'ordered']),
-      { ttlMs: EVENT_TTL_MS },
+    const results = await resultsOf(
+      db.setMany(
+        events.map(({ key }) => [key, 'ordered']),
+        { ttlMs: EVENT_TTL_MS },
+      ),
     );
     for (const [at, { user, key }] of events.entries()) {
       const { error } = results[at];

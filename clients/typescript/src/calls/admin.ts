@@ -23,10 +23,11 @@ import {
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
 import type { KillOptions, OperationOptions } from '../options.js';
-import { nodeRequest, readNothing, type Target } from '../request/prepared-request.js';
+import { nodeRequest, type PreparedRequest, readNothing, type Target } from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
 import { bytesOf, readText } from '../request/text.js';
 import { checkedOptions } from './arguments.js';
+import { checkOptions } from './call-options.js';
 import type { Calls } from './calls.js';
 
 /**
@@ -89,12 +90,12 @@ export class Admin {
    * @example const { storage } = await db.admin.status(1, { timeoutMs: 500 });
    */
   async status(node?: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
-    return this.#calls.prepared(nodeRequest(node, Opcode.status, NO_BYTES, readJson), options);
+    return this.#send(statusRequest(node), options);
   }
 
   /** A node's metrics: a JSON object of counters, gauges and histograms by name. */
   async metrics(node: number, options?: OperationOptions): Promise<Readonly<Record<string, unknown>>> {
-    return this.#calls.prepared(nodeRequest(node, Opcode.metrics, NO_BYTES, readJson), options);
+    return this.#send(nodeRequest(node, Opcode.metrics, NO_BYTES, readJson), options);
   }
 
   /**
@@ -104,41 +105,41 @@ export class Admin {
    * @example const { sinceMs, conflicts } = await db.admin.conflicts(1);
    */
   async conflicts(node: number, options?: OperationOptions): Promise<RememberedConflicts> {
-    return this.#calls.prepared(nodeRequest(node, Opcode.conflicts, NO_BYTES, readConflicts), options);
+    return this.#send(nodeRequest(node, Opcode.conflicts, NO_BYTES, readConflicts), options);
   }
 
   /** The hottest keys of a node in the last seconds, and the operations and errors of each client key. */
   async activity(node: number, options?: OperationOptions): Promise<ActivityReport> {
-    return this.#calls.prepared(nodeRequest(node, Opcode.activity, NO_BYTES, readJson<ActivityReport>), options);
+    return this.#send(nodeRequest(node, Opcode.activity, NO_BYTES, readJson<ActivityReport>), options);
   }
 
   /** The latest slow requests that clients have sent to a node. */
   async slowRequests(node: number, options?: OperationOptions): Promise<SlowRequestsReport> {
     const request = nodeRequest(node, Opcode.slowRequests, NO_BYTES, readJson<SlowRequestsReport>);
-    return this.#calls.prepared(request, options);
+    return this.#send(request, options);
   }
 
   /** The connections of clients and operators to a node. */
   async connections(node: number, options?: OperationOptions): Promise<readonly ReportedConnection[]> {
     const read = readJson<{ readonly connections: readonly ReportedConnection[] }>;
-    return (await this.#calls.prepared(nodeRequest(node, Opcode.connections, NO_BYTES, read), options)).connections;
+    return (await this.#send(nodeRequest(node, Opcode.connections, NO_BYTES, read), options)).connections;
   }
 
   /** Closes the connection that a node has from the client at `address`. Returns false if it has none. */
   async disconnect(node: number, address: string, options?: OperationOptions): Promise<boolean> {
     const request = nodeRequest(node, Opcode.disconnect, bytesOf(address), readJson<{ readonly closed: number }>);
-    return (await this.#calls.prepared({ ...request, hasEffect: true }, options)).closed > 0;
+    return (await this.#send({ ...request, hasEffect: true }, options)).closed > 0;
   }
 
   /** The first locks with a prefix that a node stores. `clusterLocks` has those of all nodes, with their holders. */
   async locks(node: number, prefix: Uint8Array, options?: OperationOptions): Promise<LocksReport> {
-    return this.#calls.prepared(nodeRequest(node, Opcode.locks, prefix, readJson<LocksReport>), options);
+    return this.#send(nodeRequest(node, Opcode.locks, prefix, readJson<LocksReport>), options);
   }
 
   /** For each holder of a ticket, the address from which a node has received it, or null. */
   async lockSenders(node: number, holders: readonly string[], options?: OperationOptions): Promise<(string | null)[]> {
     const reports = encodeLockWaiters(holders).map((body) =>
-      this.#calls.prepared(nodeRequest(node, Opcode.lockSenders, body, readJson<LockSendersReport>), options),
+      this.#send(nodeRequest(node, Opcode.lockSenders, body, readJson<LockSendersReport>), options),
     );
     return (await Promise.all(reports)).flatMap(({ addresses }) => addresses);
   }
@@ -150,12 +151,12 @@ export class Admin {
       ? { kind: 'owners', name: { namespace: Namespace.key, key: databaseKeyPrefix(database) }, skip: 0 }
       : { kind: 'partition', partition: place.partition };
     const body = encodeUsageRequest(asked);
-    return this.#calls.prepared({ opcode: Opcode.usage, body, target, read: readJson<UsagePage> }, options);
+    return this.#send({ opcode: Opcode.usage, body, target, read: readJson<UsagePage> }, options);
   }
 
   /** The topology that a node uses now. Without `node`, any node is asked. */
   async topology(node?: number, options?: OperationOptions): Promise<ClusterTopology> {
-    return this.#calls.prepared(nodeRequest(node, Opcode.topology, NO_BYTES, decodeTopology), options);
+    return this.#send(nodeRequest(node, Opcode.topology, NO_BYTES, decodeTopology), options);
   }
 
   /**
@@ -170,7 +171,7 @@ export class Admin {
     const known = this.#topology()?.nodes.find(({ number }) => number === node);
     if (known === undefined) throw new MemDbError('bad-request', `The cluster has no node ${node}.`);
     const body = encodeKill({ node: known.id, isGraceful: graceful });
-    await this.#calls.prepared({ ...nodeRequest(node, Opcode.kill, body, readNothing), hasEffect: true }, others);
+    await this.#send({ ...nodeRequest(node, Opcode.kill, body, readNothing), hasEffect: true }, others);
   }
 
   /**
@@ -183,7 +184,7 @@ export class Admin {
     const { node, ...others } = checkedOptions(options);
     // The request names nodes by number, and after a cluster reset those numbers mean other nodes.
     const request = nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing);
-    await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, others);
+    await this.#send({ ...request, hasEffect: true, era: this.#calls.era }, others);
   }
 
   /**
@@ -192,7 +193,7 @@ export class Admin {
    */
   async promote(node: number, asked: PromotionRequest, options?: OperationOptions): Promise<void> {
     const request = nodeRequest(node, Opcode.promote, encodePromotionRequest(asked), readNothing);
-    await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, options);
+    await this.#send({ ...request, hasEffect: true, era: this.#calls.era }, options);
   }
 
   /** Describes what data a reconfiguration would move, as a JSON object. Changes nothing. */
@@ -203,11 +204,20 @@ export class Admin {
       encodeRequest(change),
       readJson<Record<string, unknown>>,
     );
+    return this.#send(request, options);
+  }
+
+  #send<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
+    checkOptions('this call', options);
     return this.#calls.prepared(request, options);
   }
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+export function statusRequest(node: number | undefined): PreparedRequest<Record<string, unknown>> {
+  return nodeRequest(node, Opcode.status, NO_BYTES, readJson);
+}
 
 function readJson<Document = Record<string, unknown>>(
   bytes: Uint8Array,

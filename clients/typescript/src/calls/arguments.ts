@@ -3,24 +3,11 @@ import {
   ALL_REPLIES,
   KEY_BYTES_HARD_MAX,
   type MemDbError,
-  nearest,
   QUORUM_REPLIES,
   REPLICAS_MAX,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
-import type {
-  CasOptions,
-  ConnectOptions,
-  EntriesOptions,
-  Key,
-  KillOptions,
-  LockOptions,
-  QuorumGetOptions,
-  ReadOptions,
-  SetOptions,
-  Value,
-  WatchOptions,
-} from '../options.js';
+import type { Key, Value, WatchOptions } from '../options.js';
 import { badArgument, keyLengthError, valueTooLarge } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import { byteLength, bytesOf, isBytes } from '../request/text.js';
@@ -90,12 +77,9 @@ export function checkedPrefixBytes(prefix: Key): Uint8Array {
   return new Uint8Array(bytesOf(prefix));
 }
 
-/** Returns the prefix of a listing or a watch. Throws MemDbError for the name of a `key`, which would select all keys. */
+/** Returns the prefix of a listing or a watch. Throws MemDbError if it is invalid. */
 export function prefixOf(options: Pick<WatchOptions, 'prefix'> | undefined): Uint8Array {
-  const { prefix, key }: { readonly prefix?: Key | undefined; readonly key?: unknown } = options ?? {};
-  if (prefix === undefined && (typeof key === 'string' || isBytes(key)))
-    throw badArgument('keys are selected by prefix, not by key: pass { prefix }, and skip the longer keys.');
-  return checkedPrefixBytes(prefix ?? '');
+  return checkedPrefixBytes(options?.prefix ?? '');
 }
 
 export function isIterableObject(given: unknown): given is Iterable<unknown> {
@@ -145,80 +129,4 @@ export function checkedOptions<Options extends object>(options: Options): Option
   throw badArgument(`options are an object, such as { ttlMs: 60_000 }, not ${shown}.`);
 }
 
-export type OptionName = keyof (ConnectOptions &
-  ReadOptions &
-  SetOptions &
-  CasOptions &
-  EntriesOptions &
-  WatchOptions &
-  QuorumGetOptions &
-  LockOptions &
-  KillOptions);
-
-/** The option names of all client methods. Each method accepts them all, so programs can share an options object. */
-const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
-  consistency: true,
-  timeoutMs: true,
-  signal: true,
-  ttlMs: true,
-  expiresAt: true,
-  replies: true,
-  prefix: true,
-  from: true,
-  cursor: true,
-  keyPrefix: true,
-  counters: true,
-  collections: true,
-  leaseMs: true,
-  graceful: true,
-  zone: true,
-  connectTimeoutMs: true,
-  connectionsPerNode: true,
-  maxInFlight: true,
-  maxQueued: true,
-  repeatWrites: true,
-  silentAfterMs: true,
-  maxRetainedBytes: true,
-  token: true,
-  tls: true,
-  role: true,
-  seeds: true,
-  key: true,
-  ports: true,
-};
-
-const NO_NAMES: readonly string[] = [];
-
-/**
- * Throws MemDbError `bad-request` for an unknown option, which would otherwise be ignored silently. An unknown option
- * whose value is undefined is allowed. `ofCall` are the options that only this call has, and has taken out. Hot path.
- */
-export function checkOptionNames(options: object, ofCall: readonly string[] = NO_NAMES): void {
-  for (const name in checkedOptions(options)) {
-    if (!(name in KNOWN_OPTION_NAMES) && options[name as never] !== undefined) throwUnknownOption(name, ofCall);
-  }
-}
-
-/** The options of other stores' clients, each with what to write instead. */
-const FOREIGN_OPTIONS: readonly (readonly [names: RegExp, advice: string])[] = [
-  [
-    /^(ex|px|expire|expiration|expires?In)$/i,
-    'an expiry is ttlMs, in milliseconds: set(key, value, { ttlMs: 10_000 })',
-  ],
-  [/^(exat|pxat)$/i, 'a time of expiry is expiresAt: set(key, value, { expiresAt: date })'],
-  [/^(nx|ifNotExists|ifAbsent)$/i, 'to create a key, call cas(key, undefined, value), or setIfAbsent of typed values'],
-  [/^xx$/i, "to replace only a value that exists, call change(key, { if: 'present', then: { set: value } })"],
-  [
-    /^keepttl$/i,
-    "to keep the expiry, call change(key, { then: { set: value }, expiry: 'keep' }), or update of typed values",
-  ],
-];
-
-function throwUnknownOption(name: string, ofCall: readonly string[]): never {
-  const [, advice] = FOREIGN_OPTIONS.find(([foreign]) => foreign.test(name)) ?? [];
-  if (advice !== undefined) throw badArgument(`there is no option ${name}; ${advice}.`);
-  const names = [...ofCall, ...Object.keys(KNOWN_OPTION_NAMES)];
-  const meant = nearest(name, names);
-  const known = `known are ${names.filter((one) => one !== 'ports').join(', ')}`;
-  throw badArgument(`there is no option ${name}; ${meant === undefined ? known : `did you mean ${meant}?`}`);
-}
+export const checkOptionNames: (options: object) => void = checkedOptions;

@@ -22,13 +22,12 @@ import { isTraced, runCall, withCall } from '../request/tracing.js';
 import {
   checkedContent,
   checkedOptions,
-  checkOptionNames,
   checkSignal,
   encodeRequiredReplies,
   sizeErrorOf,
   typeErrorOf,
 } from './arguments.js';
-import { IgnoredOptions } from './ignored-options.js';
+import { type CallKind, checkOptions } from './call-options.js';
 import { KeyPrefix } from './key-prefix.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
 import {
@@ -63,7 +62,7 @@ const BEGUN: unique symbol = Symbol('begun');
 export class Calls {
   /** The client's default consistency level, encoded as in the wire protocol. */
   readonly level: number;
-  readonly ignored: IgnoredOptions;
+  readonly ignored: { readonly warnOf: typeof checkOptions } = { warnOf: checkOptions };
   readonly prefix: KeyPrefix;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
@@ -80,7 +79,6 @@ export class Calls {
 
   constructor({ dispatcher, statistics, settings, session, ports }: CallsContext) {
     this.level = encodeConsistency(settings.consistency);
-    this.ignored = new IgnoredOptions((message) => ports.warn?.(message), settings.consistency);
     this.prefix = new KeyPrefix(settings.keyPrefix);
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
@@ -176,11 +174,9 @@ export class Calls {
     call?: string,
     calledKey?: Key,
   ): Promise<Result> {
-    if (form !== Form.quorum) this.ignored.warnOf(form === Form.nothing ? 'a write' : 'a read', options);
-    else if (options?.replies === undefined) this.ignored.warnOf('quorumGet', options);
-    else this.ignored.warnOfReplies(options.replies, this.#dispatcher.routes?.replicas);
     let operation: Operation;
     try {
+      checkOptions(kindOf(opcode), options);
       const replies = form === Form.quorum ? encodeRequiredReplies(options?.replies ?? 'quorum') : undefined;
       operation = this.#operationFromOptions(options, opcode === Opcode.set);
       if (replies !== undefined) operation.level = replies;
@@ -224,6 +220,7 @@ export class Calls {
    * its data.
    */
   async resolve(operationId: string, options: OperationOptions | undefined): Promise<Settlement> {
+    checkOptions('this call', options);
     const named = parseOperationId(operationId);
     const { era } = this;
     if (this.#serialContext.ids.isFromBeforeReset(named.id, era)) return 'unknown';
@@ -270,8 +267,8 @@ export class Calls {
     options: CasOptions | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
-    this.ignored.warnOf('a write', options);
-    const { ttlMs, expiresAtMs } = expiryOf(opcode === Opcode.delete ? undefined : options);
+    checkOptions(kindOf(opcode), options);
+    const { ttlMs, expiresAtMs } = expiryOf(options);
     const ask = serialKeyOperation(opcode, this.prefix.stored(key), {
       expected: expected === undefined ? undefined : checkedContent(expected),
       value: next === undefined ? undefined : checkedContent(next),
@@ -291,7 +288,6 @@ export class Calls {
       this.#checkOpen(options);
       const timeoutMs = this.timeoutOf(options);
       if (options?.consistency !== undefined) encodeConsistency(options.consistency);
-      this.ignored.warnOfAll(options);
       const [signal, lane, innerKeys] = [options?.signal, options?.[LANE], options?.[INNER_KEYS]];
       const call = { ask, read, timeoutMs, signal, lane, innerKeys, resolve, reject };
       this.#longCalls++;
@@ -299,14 +295,14 @@ export class Calls {
     });
   }
 
-  /** Runs a getMany or setMany. Each key gets a result or an error; the promise never rejects. */
+  /** Runs a getMany or setMany. Each key gets a result or an error. Rejects only for an option that the call does not take. */
   async runBatch<Result>(
     kind: BatchKind,
     keys: readonly Key[],
     values: readonly Value[],
     options: ReadOptions | undefined,
   ): Promise<ManyResult<Result>[]> {
-    this.ignored.warnOf(kind === 'set' ? 'a write' : 'a read', options);
+    checkOptions(kind === 'set' ? 'a set' : 'a read', options);
     if (keys.length === 0) return [];
     if (kind === 'set' && this.isSerial(options))
       return this.#setSerially(keys, values, options) as Promise<ManyResult<Result>[]>;
@@ -380,7 +376,7 @@ export class Calls {
   /** Checks the options that every call takes, and returns its time limit. Throws MemDbError. */
   timeoutOf(options: OperationOptions | undefined): number {
     if (options === undefined) return this.#settings.timeoutMs;
-    checkOptionNames(options);
+    checkedOptions(options);
     if (options.signal !== undefined) checkSignal(options.signal);
     return options.timeoutMs === undefined ? this.#settings.timeoutMs : checkTimeoutMs(options.timeoutMs);
   }
@@ -408,6 +404,13 @@ export class Calls {
     this.#resolve = resolve;
     this.#reject = reject;
   };
+}
+
+function kindOf(opcode: Opcode): CallKind {
+  if (opcode === Opcode.set) return 'a set';
+  if (opcode === Opcode.delete) return 'a deletion';
+  if (opcode === Opcode.cas) return 'a conditional write';
+  return opcode === Opcode.quorumGet ? 'quorumGet' : 'a read';
 }
 
 function noop(): void {}

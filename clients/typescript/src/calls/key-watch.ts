@@ -5,7 +5,8 @@ import { abortedBeforeStartError, badArgument } from '../request/failures.js';
 import { LANE, type Lane } from '../request/operation.js';
 import { backoffMs, pause } from '../request/retry.js';
 import { withCall } from '../request/tracing.js';
-import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
+import { checkSignal, prefixOf } from './arguments.js';
+import { checkOptions } from './call-options.js';
 import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
 import { type CollectionEvent, toWatchEvent, type WatchEvent } from './watch-event.js';
@@ -52,7 +53,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
 
   /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, source: WatchSource, lane?: Lane) {
-    checkOptionNames(options);
+    checkOptions('a watch', options);
     const { from, counters = false, collections = false, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
     if (typeof collections !== 'boolean') throw badArgument('collections is true or false.');

@@ -5,7 +5,7 @@ import { parseToken } from '../connection/session.js';
 import type { ClientOptions, ConnectOptions, ConsistencyLevel, CounterOptions, Settings } from '../options.js';
 import type { Address } from '../ports.js';
 import { badArgument } from '../request/failures.js';
-import { checkOptionNames } from './arguments.js';
+import { checkOptions } from './call-options.js';
 
 const URL_SYNTAX = 'memdb://KEYID:SECRET@host:port';
 const DEFAULT_TIMEOUT_MS = 2000;
@@ -24,7 +24,7 @@ const INTEGER_OPTION_MAX = 2 ** 31 - 1;
 
 /** Checks the options and fills in defaults. Throws MemDbError `bad-request`. */
 export function settingsOf(options: ClientOptions): Settings {
-  checkOptionNames(options);
+  checkOptions('connect', options);
   const token = options.token === undefined ? 0 : parseToken(options.token);
   if (token === undefined) throw badArgument('token must be what session.token gave, a number below 2^53.');
   const { role = 'client' } = options;

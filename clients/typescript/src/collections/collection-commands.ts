@@ -1,5 +1,6 @@
 import { type CommandWords, decodeCommandsReply, decodeResp, type MemDbError, ProtocolError } from '@memdb/protocol';
 import { checkedBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { executeOperation, queryRequest } from '../calls/commands.js';
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
@@ -52,24 +53,21 @@ export class CollectionCommands implements Commands {
   }
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
-    this.#calls.ignored.warnOf('a read', options);
-    this.#calls.ignored.warnOfAll(options);
+    checkCollectionOptions(options);
     return this.#run(command, options, false, (key, words, limits) =>
       this.#calls.prepared(queryRequest(key, [words], answerReader(read)), limits),
     );
   }
 
   async execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
-    checkNoExpiry(options);
-    this.#calls.ignored.warnOf('a write', options);
+    checkCollectionOptions(options);
     return this.#run(command, options, true, (key, words, limits) =>
       this.#calls.serial(executeOperation(key, [words]), limits, answerReader(read)),
     );
   }
 
   createSeries(options: OperationOptions | undefined): Query {
-    this.#calls.ignored.warnOf('a read', options);
-    this.#calls.ignored.warnOfAll(options);
+    checkCollectionOptions(options);
     const send = this.#calls.createSeriesSender(options);
     return (command, read) =>
       this.#run(command, options, false, (key, words) => send(queryRequest(key, [words], answerReader(read))));
@@ -93,10 +91,11 @@ export class CollectionCommands implements Commands {
   }
 }
 
-/** Throws MemDbError for the expiry of an element. */
-export function checkNoExpiry(options: CasOptions | undefined): void {
+/** Throws MemDbError for an option that a collection does not take, such as the expiry of an element. */
+export function checkCollectionOptions(options: CasOptions | undefined): void {
   if (options?.ttlMs !== undefined || options?.expiresAt !== undefined)
     throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
+  checkOptions('a call on a collection', options);
 }
 
 function answerReader<Result>(read: ReadReply<Result>): ReadBody<Answer<Result>> {

@@ -1,7 +1,6 @@
 import { isDate } from 'node:util/types';
 import type { ErrorCodeName } from '@memdb/protocol';
 import { MemDbError } from '@memdb/protocol';
-import type { ClientPorts } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
 import { JsonMerge, jsonOf } from './json-merge.js';
@@ -47,13 +46,11 @@ export interface Opened<Output, Input> {
  */
 export class JsonCodec<Output, Input> {
   readonly #schema: StandardSchema<Input, Output> | undefined;
-  readonly #ports: Pick<ClientPorts, 'warn'>;
 
-  constructor(schema: StandardSchema<Input, Output> | undefined, ports: Pick<ClientPorts, 'warn'>) {
+  constructor(schema: StandardSchema<Input, Output> | undefined) {
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
       throw badArgument('json takes a Standard Schema, such as z.object({ … }) of zod, or nothing.');
     this.#schema = schema;
-    this.#ports = ports;
   }
 
   /** The JSON that replaces a whole value. The schema judges it as a read will find it. */
@@ -82,7 +79,7 @@ export class JsonCodec<Output, Input> {
   *#withDefaults(draft: JsonDraft): Steps<string> {
     yield* draft.storeDefaults();
     if (draft.unsteady !== undefined)
-      this.#ports.warn?.(`The default of ${nameOf(draft.unsteady)} cannot be stored. ${UNSTEADY_ADVICE}`);
+      throw badArgument(`the default of ${nameOf(draft.unsteady)} cannot be stored. ${UNSTEADY_ADVICE}`);
     return draft.text;
   }
 

@@ -1,6 +1,5 @@
 import { MemDbError, RowKind } from '@memdb/protocol';
 import type { CasOptions, Key, QuorumGetOptions, ReadOptions, SetOptions, WriteOptions } from '../options.js';
-import type { ClientPorts } from '../ports.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
@@ -9,6 +8,7 @@ import { nameCalls } from '../request/tracing.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
+import { checkedResults, resultsOf } from './many-keys.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeFolder, RangeScan, type RangeSource } from './ranges/range-scan.js';
 import type { SharedUpdates } from './shared-updates.js';
@@ -50,12 +50,11 @@ export class JsonValues<Output, Input = Output> {
   constructor(
     keys: KeyCalls & { readonly number: number },
     updates: SharedUpdates,
-    ports: ClientPorts,
     ranges: RangeSource,
     schema: StandardSchema<Input, Output> | undefined,
   ) {
     this.#keys = keys;
-    this.#codec = new JsonCodec(schema, ports);
+    this.#codec = new JsonCodec(schema);
     this.#updates = updates;
     this.#ranges = ranges;
   }
@@ -65,7 +64,7 @@ export class JsonValues<Output, Input = Output> {
     return this.#codec.decode(await this.#keys.getBytes(key, options));
   }
 
-  /** Returns a value or an error for each key, in their order. A value that `get` would refuse fails alone. */
+  /** Returns a value for each key, in their order. It rejects as `db.getMany` does, also for a value that `get` would refuse. */
   async getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Output | undefined>[]> {
     const decode = async (result: ManyResult<Uint8Array | undefined>): Promise<ManyResult<Output | undefined>> => {
       if (result.error !== undefined) return result;
@@ -76,7 +75,8 @@ export class JsonValues<Output, Input = Output> {
         throw error;
       }
     };
-    return Promise.all((await this.#keys.getManyBytes(keys, options)).map(decode));
+    const results = await resultsOf(this.#keys.getManyBytes(keys, options));
+    return checkedResults(await Promise.all(results.map(decode)), false);
   }
 
   /**
@@ -84,7 +84,7 @@ export class JsonValues<Output, Input = Output> {
    * or if it does not match the schema.
    *
    * A field that the schema computes is stored only if the schema passes unknown fields on, as `z.looseObject` does. If the schema
-   * would not accept its own default as JSON, as with `z.date()`, `set` emits a `MemDbWarning`, and `update` fails.
+   * would not accept its own default as JSON, as with `z.date()`, `set` and `update` fail.
    */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
     const text = this.#codec.encode(value);

@@ -12,6 +12,7 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { checkedBytes, checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
+import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { type Change, type ChangeResult, wireChangeOperation } from '../calls/change.js';
 import { KeyScan, SCAN_START } from '../calls/key-scan.js';
@@ -48,7 +49,7 @@ import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
-import { failed, forManyKeys } from './many-keys.js';
+import { checkedResults, failed, forManyKeys, resultsOf } from './many-keys.js';
 import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
@@ -92,11 +93,13 @@ export class PartitionedDatabase implements Database {
   }
 
   async getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
-    return forManyKeys(checkedKeys(keys), this.#stored, (stored) => this.#client.getMany(stored, options));
+    const read = (stored: Key[]) => resultsOf(this.#client.getMany(stored, options));
+    return checkedResults(await forManyKeys(checkedKeys(keys), this.#stored, read), false);
   }
 
   async getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
-    return forManyKeys(checkedKeys(keys), this.#stored, (stored) => this.#client.getManyBytes(stored, options));
+    const read = (stored: Key[]) => resultsOf(this.#client.getManyBytes(stored, options));
+    return checkedResults(await forManyKeys(checkedKeys(keys), this.#stored, read), false);
   }
 
   async contains(key: Key, options?: ReadOptions): Promise<boolean> {
@@ -109,11 +112,12 @@ export class PartitionedDatabase implements Database {
 
   async setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
     const pairs = checkedPairs(entries);
-    return forManyKeys(
+    const results = await forManyKeys(
       pairs.map(([key]) => key),
       (key, index) => [this.#stored(key), pairs[index]?.[1] as Value] as const,
-      (stored) => this.#client.setMany(stored, options),
+      (stored) => resultsOf(this.#client.setMany(stored, options)),
     );
+    return checkedResults(results, true);
   }
 
   async delete(key: Key, options?: WriteOptions): Promise<void> {
@@ -121,17 +125,22 @@ export class PartitionedDatabase implements Database {
   }
 
   async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
+    checkOptions('a deletion', options);
     const deleted = () => ({ value: undefined, error: undefined });
-    return forManyKeys(checkedKeys(keys), this.#stored, (stored) =>
+    const results = await forManyKeys(checkedKeys(keys), this.#stored, (stored) =>
       Promise.all(stored.map((key) => this.#client.delete(key, options).then(deleted, failed))),
     );
+    return checkedResults(results, true);
   }
 
   deleteRange(options: DeleteRangeOptions): Promise<number> {
     const deleteKeys = async (keys: Uint8Array[], given: WriteOptions) => {
       // A stored key may be the prefix alone, which no call can name.
       const named = keys.filter(({ length }) => length !== 0);
-      return (await this.deleteMany(named, given)).map(({ error }) => ({ value: error === undefined, error }));
+      return (await resultsOf(this.deleteMany(named, given))).map(({ error }) => ({
+        value: error === undefined,
+        error,
+      }));
     };
     return deleteRange(this, deleteKeys, options);
   }
@@ -161,7 +170,7 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#updates, this.#ports, this.#ranges, schema);
+    return new JsonValues(this, this.#updates, this.#ranges, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -176,7 +185,7 @@ export class PartitionedDatabase implements Database {
   }
 
   entries(options: EntriesOptions = {}): EntryScan {
-    this.#calls.ignored.warnOf('entries', options);
+    checkOptions('entries', options);
     const ask = this.#pages(options);
     const encode = (place: ScanPlace): Uint8Array => encodeScanRequest(place, new Uint8Array(0));
     const list: ListNames = async (from) => {
@@ -188,7 +197,7 @@ export class PartitionedDatabase implements Database {
     };
     // A stored key may be the prefix alone, which no call can name.
     const getMany: Database['getMany'] = async (keys, given) =>
-      (await this.getMany(keys, given)).map((result) =>
+      (await resultsOf(this.getMany(keys, given))).map((result) =>
         result.key.length === 0 ? { key: result.key, value: undefined, error: undefined } : result,
       );
     return new EntryScan({ number: this.number, getMany }, list, options);
@@ -243,7 +252,7 @@ export class PartitionedDatabase implements Database {
   };
 
   #scan<Read>(options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
-    this.#calls.ignored.warnOf('a listing', options);
+    checkOptions('a listing', options);
     const ask = this.#pages(options);
     return new KeyScan(
       (place) => runCall('keys', options?.prefix, this.number, () => ask(place)),

@@ -35,7 +35,6 @@ export class TransactionCall {
   constructor(context: TransactionContext, options: OperationOptions | undefined) {
     this.#context = context;
     this.#timeoutMs = context.calls.timeoutOf(options);
-    context.calls.ignored.warnOfAll(options);
     this.#signal = options?.signal;
     this.#endMs = context.ports.clock.monotonicMs() + this.#timeoutMs;
     this.#turnTimer = new Alarm(context.ports.timers);

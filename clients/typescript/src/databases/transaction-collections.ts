@@ -1,6 +1,6 @@
 import type { RespValue } from '@memdb/protocol';
 import { checkedBytes } from '../calls/arguments.js';
-import { type Command, type Commands, checkNoExpiry } from '../collections/collection-commands.js';
+import { type Command, type Commands, checkCollectionOptions } from '../collections/collection-commands.js';
 import { Hash } from '../collections/hash.js';
 import { List } from '../collections/list.js';
 import { arrayOf, type ReadReply, readBytes, readText } from '../collections/replies.js';
@@ -80,7 +80,7 @@ function collectingCommands(access: CollectionAccess): Commands {
     query,
     createSeries: () => query,
     execute: async (command, _read, options) => {
-      checkNoExpiry(options);
+      checkCollectionOptions(options);
       access.write(checked(command));
       return undefined as never;
     },
@@ -88,11 +88,15 @@ function collectingCommands(access: CollectionAccess): Commands {
 }
 
 function readingCommands(access: CollectionAccess): Commands {
-  const query: Commands['query'] = async (command, read) => read(await access.read(checked(command)));
+  const query: Commands['query'] = async (command, read, options) => {
+    checkCollectionOptions(options);
+    return read(await access.read(checked(command)));
+  };
   return {
     query,
     createSeries: () => query,
-    execute: (command, read) => {
+    execute: (command, read, options) => {
+      checkCollectionOptions(options);
       const popped = pop(access, command).then(read);
       access.require(popped);
       return popped;

@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { MemDbError } from '@memdb/protocol';
+import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { expiryOf } from '../calls/settings.js';
 import { Alarm } from '../connection/alarm.js';
@@ -48,8 +49,8 @@ export class Update {
 
   /** Throws MemDbError for invalid options, and for a signal that has fired. */
   constructor(calls: Calls, ports: ClientPorts, work: UpdateWork<unknown>, options: CasOptions | undefined) {
+    checkOptions('a conditional write', options);
     this.timeoutMs = calls.timeoutOf(options);
-    calls.ignored.warnOfAll(options);
     this.endMs = ports.clock.monotonicMs() + this.timeoutMs;
     this.signal = options?.signal;
     const { ttlMs, expiresAtMs } = expiryOf(options);

@@ -1,5 +1,6 @@
 import { isWellFormed, type MemDbError } from '@memdb/protocol';
-import { checkedKeyBytes, checkOptionNames, checkSignal } from '../calls/arguments.js';
+import { checkedKeyBytes, checkSignal } from '../calls/arguments.js';
+import { checkOptions, withLimitsOf } from '../calls/call-options.js';
 import type { Key, LockOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { onAbort } from '../request/on-abort.js';
@@ -21,6 +22,7 @@ export class Election {
   readonly #locks: Locks;
   readonly #key: Uint8Array;
   readonly #leaseMs: number;
+  readonly #options: LockOptions;
   /** Ends the campaign that waits. */
   #stopper: AbortController | undefined;
   #term: Lock | undefined;
@@ -31,9 +33,10 @@ export class Election {
     nameCalls(Election.prototype, 'election.', ['campaign', 'leader'], (handle) => ({ key: handle.#calledName }));
   }
 
-  constructor(locks: Locks, name: Key, options: Pick<LockOptions, 'leaseMs'>) {
+  constructor(locks: Locks, name: Key, options: LockOptions) {
+    this.#options = options;
     this.#calledName = name;
-    checkOptionNames(options);
+    checkOptions('a lock', options);
     this.#locks = locks;
     this.#key = Uint8Array.from(checkedKeyBytes(name));
     this.#leaseMs = leaseMsOf(options);
@@ -50,8 +53,8 @@ export class Election {
       throw badArgument(
         'this candidate campaigns or leads already; call resign() first, or take another db.election().',
       );
-    checkOptionNames(options);
-    const { signal, leaseMs = this.#leaseMs } = options;
+    checkOptions('a lock', options);
+    const { signal, timeoutMs, leaseMs = this.#leaseMs } = withLimitsOf(this.#options, options);
     if (signal !== undefined) checkSignal(signal);
     void this.resign();
     const stopper = new AbortController();
@@ -60,7 +63,7 @@ export class Election {
     if (signal?.aborted === true) stop();
     this.#stopper = stopper;
     try {
-      const term = await this.#locks.lock(this.#key, { ...options, leaseMs, signal: stopper.signal }, value);
+      const term = await this.#locks.lock(this.#key, { timeoutMs, leaseMs, signal: stopper.signal }, value);
       // It may have resigned between the grant and this line.
       if (this.#stopper === stopper) this.#term = term;
       else await term.release();
@@ -88,7 +91,10 @@ export class Election {
         observer.stop();
         resolve(leaderOf(ticket));
       };
-      const observer = this.#locks.observe(this.#key, options, true, { onLeader, onError });
+      const observer = this.#locks.observe(this.#key, withLimitsOf(this.#options, options), true, {
+        onLeader,
+        onError,
+      });
     });
   }
 
@@ -99,7 +105,7 @@ export class Election {
    * @example for await (const address of db.election('billing').observe()) console.log(address ?? 'no leader');
    */
   observe(options: WaitOptions = {}): AsyncIterableIterator<string | undefined, undefined> {
-    return new Leaders(this.#locks, this.#key, options);
+    return new Leaders(this.#locks, this.#key, withLimitsOf(this.#options, options));
   }
 }
 

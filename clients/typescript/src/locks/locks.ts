@@ -1,5 +1,6 @@
 import { byteText, LOCK_LEASE_MS_MIN, lockTag } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
+import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { integerOptionInRange } from '../calls/settings.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -71,7 +72,7 @@ export class Locks {
 
   #limitsOf(options: LockOptions, isBrief: boolean): WaitLimits {
     if (this.#isClosed) throw closedError();
-    this.#calls.ignored.warnOf('a lock', options);
+    checkOptions('a lock', options);
     const timeoutMs = this.#calls.timeoutOf(options as OperationOptions);
     const { signal } = options;
     return { timeoutMs: options.timeoutMs ?? NEVER, retriesMs: isBrief ? timeoutMs : NEVER, signal };

@@ -11,16 +11,7 @@ export function createNodePorts(tls: TlsOptions | undefined): ClientPorts {
     timers: createTimers(),
     random: createRandom(),
     transport: createTransport(tls),
-    warn,
   };
-}
-
-/** A program that makes many clients is warned only once. */
-const warnings: Set<string> = new Set();
-
-function warn(message: string): void {
-  if (!warnings.has(message)) process.emitWarning(message, 'MemDbWarning');
-  warnings.add(message);
 }
 
 function createTimers(): Timers {

@@ -1,4 +1,5 @@
 import type { Client, ConsistencyLevel, MemDbError } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import { ABSENT, contentOf, PRESENT, type SeenStamp, type WriteEvent } from '../checks/history.js';
 import type { Actor, WorkloadContext } from '../run/workload.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -227,7 +228,7 @@ export class ClientActor implements Actor {
     const consistency = this.#random.pick(READ_LEVELS);
     const begun = keys.map((key) => workload.beginRead(key, `${this.#name}: getMany at ${consistency}`));
     this.#run(
-      this.#db.getMany(keys, { consistency, ...this.#timeout() }),
+      resultsOf(this.#db.getMany(keys, { consistency, ...this.#timeout() })),
       (results) => {
         for (const [index, key] of keys.entries()) {
           const result = results[index];
@@ -250,7 +251,7 @@ export class ClientActor implements Actor {
     const ends = writes.map((write) => this.#writeEnds(write, token));
     const entries = writes.map((write) => [write.key, write.value ?? ''] as const);
     this.#run(
-      this.#db.setMany(entries, { consistency, ...this.#timeout() }),
+      resultsOf(this.#db.setMany(entries, { consistency, ...this.#timeout() })),
       (results) => {
         for (const [index, write] of writes.entries()) {
           const result = results[index];

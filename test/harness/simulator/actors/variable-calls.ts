@@ -1,4 +1,5 @@
 import { type Client, type Database, type ManyResult, MemDbError } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import type { SimRandom } from '../world/sim-random.js';
 
 /** A call, what it returns if it keeps its order, and the state after it. */
@@ -31,7 +32,7 @@ const write = <State>(name: string, result: Promise<unknown>, apply: Step<State>
 });
 
 async function lastOf(results: Promise<ManyResult<unknown>[]>): Promise<unknown> {
-  const { value, error } = (await results).at(-1) ?? {};
+  const { value, error } = (await resultsOf(results)).at(-1) ?? {};
   if (error instanceof MemDbError) throw error;
   return value;
 }

@@ -50,9 +50,8 @@ const CALLS: Readonly<Record<string, (db: Client, key: string) => Promise<unknow
   cas: (db, key) => db.cas(key, undefined, 'v'),
   change: (db, key) => db.change(key, { then: { add: 1 } }),
   setMany: async (db, key) => {
-    const results = await db.setMany([1, 2, 3].map((at) => [`${key}${at}`, 'v']));
-    for (const { error } of [...results, ...(await db.getMany([1, 2, 3].map((at) => `${key}${at}`)))])
-      if (error !== undefined) throw error;
+    await db.setMany([1, 2, 3].map((at) => [`${key}${at}`, 'v']));
+    await db.getMany([1, 2, 3].map((at) => `${key}${at}`));
   },
   keys: (db, key) => drain(db.keys({ prefix: key })),
   entries: (db, key) => db.set(key, 'v').then(() => drain(db.entries({ prefix: key }))),

@@ -106,10 +106,7 @@ class Run extends ClientRun {
           (await Promise.all([db.set(key, 'first'), db.delete(key), db.set(key, `${at}`), db.get(key)]))[3] === `${at}`
         );
       },
-      setMany: async (at) => {
-        const results = await db.setMany(['a', 'b', 'c', 'a'].map((name) => [`many:${name}`, `${at}`]));
-        for (const { error } of results) if (error !== undefined) throw error;
-      },
+      setMany: (at) => db.setMany(['a', 'b', 'c', 'a'].map((name) => [`many:${name}`, `${at}`])),
       'set of a serial key': (at) =>
         at === 0 ? db.cas(`turned:${run}`, undefined, '0') : db.set(`turned:${run}`, `${at}`),
       cas: (at) => db.cas(`cas:${run}`, at === 0 ? undefined : `${at - 1}`, `${at}`),

@@ -1,5 +1,5 @@
 import { MemDbError, withoutOutcome } from '@memdb/protocol';
-import { checkedOptions, otherFieldsOf } from '../../calls/arguments.js';
+import { checkOptions } from '../../calls/call-options.js';
 import type { WriteOptions } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
 import { bytesOf } from '../../request/text.js';
@@ -19,8 +19,6 @@ interface Listings extends Pick<KeyCalls, 'keysBytes'> {
 }
 
 const KEYS_PER_STEP = 1000;
-/** Any other option may have been meant to spare some keys. */
-const OPTION_NAMES: readonly string[] = ['prefix', 'start', 'end', 'consistency', 'timeoutMs', 'signal'];
 
 /** Lists the keys of a range and deletes them, one step after the other. Returns their number. */
 export async function deleteRange(
@@ -29,9 +27,7 @@ export async function deleteRange(
   options: DeleteRangeOptions | undefined,
 ): Promise<number> {
   if (typeof options === 'string') throw badArgument('deleteRange takes its bounds as options, such as { prefix }.');
-  const [other] = otherFieldsOf(checkedOptions(options ?? {}), OPTION_NAMES);
-  if (other !== undefined)
-    throw badArgument(`deleteRange has no option ${other}; it takes ${OPTION_NAMES.join(', ')}.`);
+  checkOptions('deleteRange', options);
   const { prefix, start, end, ...ofWrites } = options ?? {};
   const { consistency: _, ...ofListing } = options ?? {};
   const terms = rangeTermsOf(ofListing, '');

@@ -1,5 +1,6 @@
 import { ABOVE_ALL_NAMES, byteText, DELIMITER_BYTES_MAX, KEY_BYTES_HARD_MAX, type RangeRequest } from '@memdb/protocol';
-import { checkedOptions, checkOptionNames, prefixOf } from '../../calls/arguments.js';
+import { checkedOptions, prefixOf } from '../../calls/arguments.js';
+import { checkOptions } from '../../calls/call-options.js';
 import type { Key, OperationOptions } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
 import { bytesOf, isBytes } from '../../request/text.js';
@@ -30,14 +31,12 @@ export interface RangeTerms extends Omit<RangeRequest, 'database' | 'position'> 
   readonly ofPages: OperationOptions;
 }
 
-const OWN_OPTIONS: readonly string[] = ['start', 'end', 'reverse', 'limit', 'delimiter', 'values'];
-
 /** Throws MemDbError. */
 export function rangeTermsOf(options: RangeOptions, keyPrefixText: string): RangeTerms {
   const { prefix, start, end, reverse, limit, cursor, delimiter, values, ...ofPages } = checkedOptions(options);
   if (('from' in ofPages && ofPages.from !== undefined) || 'to' in ofPages)
     throw badArgument('the bounds of a range are start and end.');
-  checkOptionNames(ofPages, OWN_OPTIONS);
+  checkOptions('a range', options);
   const keyPrefix = keyPrefixText && byteText(bytesOf(keyPrefixText));
   const from = nameOf('start', start ?? '', KEY_BYTES_HARD_MAX + 1);
   const to = end === undefined ? ABOVE_ALL_NAMES : nameOf('end', end, KEY_BYTES_HARD_MAX + 1);

@@ -10,7 +10,6 @@ import {
   type WireRangePage,
   type WireRow,
 } from '@memdb/protocol';
-import type { Calls } from '../../calls/calls.js';
 import { stuckCursorError } from '../../calls/scan.js';
 import type { Key, OperationOptions } from '../../options.js';
 import { textOf } from '../../request/text.js';
@@ -43,7 +42,6 @@ export interface RangePage<Row> {
 /** Where the pages of a database's ranges come from. */
 export interface RangeSource {
   readonly number: number;
-  readonly calls: Calls;
   readonly keyPrefix: string;
   /** Returns a function for the pages of one range. */
   open(options: OperationOptions): (request: Omit<RangeRequest, 'database'>) => Promise<WireRangePage>;
@@ -90,7 +88,6 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
   /** Throws MemDbError for a bad option. */
   constructor(source: RangeSource, options: RangeOptions, read: ReadRow<Row>) {
     this.#terms = rangeTermsOf(options, source.keyPrefix);
-    source.calls.ignored.warnOf('a range', options);
     this.#database = source.number;
     this.#prefix = options.prefix;
     this.#ask = source.open(this.#terms.ofPages);

@@ -10,7 +10,6 @@ import type { RangeSource } from './range-scan.js';
 export function partitionedRanges(database: number, calls: Calls): RangeSource {
   return {
     number: database,
-    calls,
     keyPrefix: calls.prefix.text,
     open: (options) => {
       const send = calls.createSeriesSender(options);
@@ -23,7 +22,6 @@ export function partitionedRanges(database: number, calls: Calls): RangeSource {
 export function atomicRanges(number: number, root: RootKey): RangeSource {
   return {
     number,
-    calls: root.calls,
     keyPrefix: '',
     open: (options) => {
       const query = root.createSeries(options);

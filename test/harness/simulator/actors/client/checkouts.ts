@@ -1,4 +1,5 @@
 import { keyOf, MemDbError, prefixOf, type Transaction } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import type { WorkloadContext } from '../../run/workload.js';
 import { Incidents } from '../collections/incidents.js';
 import { Program } from './program.js';
@@ -146,19 +147,19 @@ export class Checkouts extends Incidents {
     const database = program.db.database(this.random.pick([0, DATABASE]));
     const id = ++this.#ids;
     const keys = [0, 1, 2, 3].map((at) => `redis:${keyOf(id, at)}`);
-    const stored = await database.setMany(keys.map((key) => [key, 'v']));
+    const stored = await resultsOf(database.setMany(keys.map((key) => [key, 'v'])));
     if (stored.some(({ error }) => error !== undefined)) return;
     const bounds = { prefix: `redis:${prefixOf(id)}`, start: keys[1] };
     const first = await program.count(database.deleteRange(bounds));
     const last = first instanceof MemDbError ? await program.count(database.deleteRange(bounds)) : first;
-    const found = await database.getMany(keys);
+    const found = await resultsOf(database.getMany(keys));
     if (last instanceof MemDbError || found.some(({ error }) => error !== undefined)) return;
     this.activity.ranges_deleted++;
     const left = found.flatMap(({ key, value }) => (value === undefined ? [] : key));
     const isCounted = last === 3 || (first instanceof MemDbError && first.outcome === 'unknown');
     if (`${left}` !== keys[0] || !isCounted)
       this.#fail(`deleteRange has counted ${last} of range ${id}, and left ${left}`);
-    await database.deleteMany([keys[0]]);
+    await resultsOf(database.deleteMany([keys[0]]));
   }
 
   async judge(): Promise<void> {

@@ -1,0 +1,156 @@
+import { nearest } from '@memdb/protocol';
+import type { ClientOptions, ConnectOptions, ConsistencyLevel, OperationOptions } from '../options.js';
+import { badArgument } from '../request/failures.js';
+import { checkedOptions } from './arguments.js';
+
+interface CallRules {
+  /** The options that the call takes besides `timeoutMs` and `signal`. */
+  readonly names: readonly string[];
+  /** The values of `consistency` that promise more than the call does. */
+  readonly unmet?: readonly ConsistencyLevel[];
+}
+
+const EXPIRY = ['ttlMs', 'expiresAt'] as const;
+const NOT_ALL = ['all'] as const;
+const ONLY_QUORUM = ['all', 'serial'] as const;
+
+const OF_CONNECT: Readonly<Record<Exclude<keyof ConnectOptions, keyof OperationOptions> | 'ports', true>> = {
+  consistency: true,
+  keyPrefix: true,
+  zone: true,
+  connectTimeoutMs: true,
+  connectionsPerNode: true,
+  maxInFlight: true,
+  maxQueued: true,
+  repeatWrites: true,
+  silentAfterMs: true,
+  maxRetainedBytes: true,
+  token: true,
+  tls: true,
+  role: true,
+  seeds: true,
+  key: true,
+  ports: true,
+};
+
+/** A kind of call, under the name that it has in messages. */
+export type CallKind =
+  | 'connect'
+  | 'a read'
+  | 'quorumGet'
+  | 'a set'
+  | 'a deletion'
+  | 'a conditional write'
+  | 'change'
+  | 'a call on a collection'
+  | 'a transaction'
+  | 'a listing'
+  | 'entries'
+  | 'a range'
+  | 'deleteRange'
+  | 'a watch'
+  | 'db.counter'
+  | 'an add to a counter'
+  | 'tryAdd'
+  | 'a lock'
+  | 'this call';
+
+const RULES: Readonly<Record<CallKind, CallRules>> = {
+  connect: { names: Object.keys(OF_CONNECT) },
+  'a read': { names: ['consistency'] },
+  quorumGet: { names: ['replies', 'consistency'], unmet: ONLY_QUORUM },
+  'a set': { names: ['consistency', ...EXPIRY] },
+  'a deletion': { names: ['consistency'] },
+  'a conditional write': { names: [...EXPIRY, 'consistency'], unmet: NOT_ALL },
+  change: { names: ['consistency'], unmet: NOT_ALL },
+  'a call on a collection': { names: ['consistency'], unmet: NOT_ALL },
+  'a transaction': { names: ['consistency'], unmet: NOT_ALL },
+  'a listing': { names: ['prefix', 'consistency'], unmet: ONLY_QUORUM },
+  entries: { names: ['prefix', 'cursor', 'consistency'] },
+  'a range': {
+    names: ['prefix', 'start', 'end', 'reverse', 'limit', 'cursor', 'delimiter', 'values', 'consistency'],
+    unmet: ONLY_QUORUM,
+  },
+  deleteRange: { names: ['prefix', 'start', 'end', 'consistency'] },
+  'a watch': { names: ['prefix', 'from', 'counters', 'collections', 'consistency'], unmet: ONLY_QUORUM },
+  'db.counter': { names: ['consistency', ...EXPIRY] },
+  'an add to a counter': { names: ['consistency'] },
+  tryAdd: { names: ['max', 'consistency'], unmet: NOT_ALL },
+  'a lock': { names: ['leaseMs', 'consistency'], unmet: NOT_ALL },
+  'this call': { names: [] },
+};
+
+const ALL_NAMES: readonly string[] = [
+  ...new Set(['timeoutMs', 'signal', ...Object.values(RULES).flatMap(({ names }) => names)]),
+];
+
+/**
+ * Throws MemDbError `bad-request` for an option that the call would not honour. One whose value is undefined is allowed. A client's
+ * default consistency is not checked, since it is meant for the calls that have a choice. Hot path.
+ */
+export function checkOptions(call: CallKind, options: object | undefined): void {
+  if (options === undefined) return;
+  const { names, unmet } = RULES[call];
+  for (const name in checkedOptions(options)) {
+    if (name !== 'timeoutMs' && name !== 'signal' && !names.includes(name) && options[name as never] !== undefined)
+      throw badArgument(refusalOf(call, name));
+  }
+  const { consistency }: ClientOptions = options;
+  if (consistency !== undefined && unmet?.includes(consistency))
+    throw badArgument(`${call} cannot give the consistency '${consistency}'. ${CONSISTENCY_ADVICE}`);
+}
+
+/** The options of a call, with the `timeoutMs` and `signal` of its handle unless it has its own. Hot path. */
+export function withLimitsOf<Options extends object | undefined>(
+  handle: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } | undefined,
+  options: Options,
+): Options {
+  if (handle?.timeoutMs === undefined && handle?.signal === undefined) return options;
+  const { timeoutMs = handle.timeoutMs, signal = handle.signal }: OperationOptions = checkedOptions(options ?? {});
+  return { ...options, timeoutMs, signal };
+}
+
+const CONSISTENCY_ADVICE =
+  "A majority decides it, so leave consistency out. Only get, set, delete, contains, their batches, entries and counters have a choice, and quorumGet takes replies: 'all'.";
+const EXPIRY_ADVICE =
+  'Only set, setMany, cas, compareAndSet, update, expire and db.counter take it; a change has the field expiry.';
+
+/** What to do instead of passing an option of another call. */
+const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['ttlMs', EXPIRY_ADVICE],
+  ['expiresAt', EXPIRY_ADVICE],
+  ['prefix', 'It only selects the keys of a listing, a range or a watch. Pass keyPrefix to connect.'],
+  ['keyPrefix', 'Only connect takes it. A listing takes prefix.'],
+  ['key', 'Keys are selected by prefix, not by key: pass { prefix }, and skip the longer keys.'],
+  ['cursor', 'Only entries and range take it.'],
+  ['leaseMs', 'Only locks and elections have a lease. A value expires by ttlMs.'],
+  ['token', 'It continues a session in connect. No write checks a fencing token.'],
+  ['replies', 'Only quorumGet takes it. Pass consistency.'],
+  ['from', 'Only watch takes it. Use the cursor of entries, or the start of a range.'],
+  ['counters', 'Only watch takes it. db.counters() lists counters.'],
+]);
+
+/** The options of other stores' clients, each with what to write instead. */
+const FOREIGN_OPTIONS: readonly (readonly [names: RegExp, advice: string])[] = [
+  [
+    /^(ex|px|expire|expiration|expires?In)$/i,
+    'an expiry is ttlMs, in milliseconds: set(key, value, { ttlMs: 10_000 })',
+  ],
+  [/^(exat|pxat)$/i, 'a time of expiry is expiresAt: set(key, value, { expiresAt: date })'],
+  [/^(nx|ifNotExists|ifAbsent)$/i, 'to create a key, call cas(key, undefined, value), or setIfAbsent of typed values'],
+  [/^xx$/i, "to replace only a value that exists, call change(key, { if: 'present', then: { set: value } })"],
+  [
+    /^keepttl$/i,
+    "to keep the expiry, call change(key, { then: { set: value }, expiry: 'keep' }), or update of typed values",
+  ],
+];
+
+function refusalOf(call: CallKind, name: string): string {
+  const taken = [...RULES[call].names.filter((one) => one !== 'ports'), 'timeoutMs', 'signal'].join(', ');
+  if (ALL_NAMES.includes(name))
+    return `${call} does not take the option ${name}. ${ADVICE.get(name) ?? `It takes ${taken}.`}`;
+  const [, advice] = FOREIGN_OPTIONS.find(([foreign]) => foreign.test(name)) ?? [];
+  if (advice !== undefined) return `there is no option ${name}; ${advice}.`;
+  const meant = nearest(name, ALL_NAMES);
+  return `there is no option ${name}; ${meant === undefined ? `known are ${taken}` : `did you mean ${meant}?`}`;
+}
