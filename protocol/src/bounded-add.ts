@@ -6,10 +6,10 @@ import { appendSerialAdd, decodeSerialAdd, type SerialAdd } from './serial-add.j
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**
- * counterTryAdd (PROTOCOL.md, "Counters"): a serial add that counts only if the register's sum stays within a maximum.
+ * counterTryAdd (PROTOCOL.md, "Counters"): a serial add that counts only if the counter's value stays within a maximum.
  *
  * request  a serial counterAdd · u64 maximum · u64 time to live · u64 expiry
- * reply    stamp · u8 added · u8 has a wait · u16 0 · i64 value of the register · u64 wait in milliseconds
+ * reply    stamp · u8 added · u8 has a wait · u16 0 · i64 use of the maximum · u64 wait in milliseconds
  */
 export interface BoundedAdd extends SerialAdd {
   /** From 0 to 2^63 − 1. The amount is from 1 to that. */
@@ -46,12 +46,13 @@ export function appendBoundedAdd(out: OutgoingBuffer, add: BoundedAdd): void {
 /** Throws ProtocolError. Hot path. */
 export function decodeBoundedAdd(bytes: Uint8Array, view: DataView, start: number, end: number): BoundedAdd {
   if (end - start < TERMS_BYTES) throw new ProtocolError('bad-request', start, 'counterTryAdd is cut');
-  const { name, amount, id, answered, isRepeated } = decodeSerialAdd(bytes, view, start, end - TERMS_BYTES);
+  const { name, amount, id, answered, isRepeated, awaitsAll } = decodeSerialAdd(bytes, view, start, end - TERMS_BYTES);
   const terms = new BodyReader('counterTryAdd', bytes, view, end - TERMS_BYTES, end);
   const max = view.getBigInt64(terms.skip(8, 'maximum'), true);
   const ttlMs = terms.u64('time to live');
   const expiresAtMs = terms.u64('expiry');
   if (amount < 1n || amount > BOUNDED_AMOUNT_MAX || max < 0n) terms.fail('amount or maximum out of range');
+  if (awaitsAll === true) terms.fail('a majority decides a bounded add');
   if (ttlMs !== 0 && expiresAtMs !== 0) terms.fail('both a time to live and an expiry');
   return { name, amount, id, answered, isRepeated, max, ttlMs, expiresAtMs };
 }

@@ -4,6 +4,8 @@ const FIRST_FORMATS = {
   writesOnce: 9,
   /** A serial state says whether only plain writes have made its value, and the policy `lru` then evicts it. */
   plainValues: 9,
+  /** A counter's entries count in the results and limits of its serial adds. Promises bring them, and reads bring the register's ballot. */
+  oneCounterSum: 9,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -1,5 +1,6 @@
 import { COUNTER_ENTRY_BYTES, type CounterEntryList } from './counter-entries.js';
 import { MemDbError, ProtocolError } from './errors.js';
+import { BALLOT_BYTES, type Ballot, NO_BALLOT, readBallot, writeBallot } from './stamp.js';
 
 /**
  * Bodies of the frames about counters (PROTOCOL.md, "Counters"). Offsets are from the start of the body.
@@ -9,7 +10,7 @@ import { MemDbError, ProtocolError } from './errors.js';
  * counterGet     as a get
  *   reply        0 i64 value
  * counterEntries 0 u16 0 · 2 u16 name bytes · 4 name
- *   reply        0 u16 entries · 2 u8 1 it has a register · 3 u8 0 · 4 entries of 36 bytes
+ *   reply        0 u16 entries · 2 u16 1 it has a register, 2 and a vote · 4 entries of 36 bytes · ballot of the vote
  * counterMerge   0 u16 entries · 2 u16 name bytes · 4 entries of 36 bytes · name
  *   reply        empty, or u8 1 if one of the entries has ended at this replica
  */
@@ -24,9 +25,11 @@ const SUBTRACT_OPTION_BIT = 1;
 
 /** The largest amount that an add may carry: 2^63, whose negation still fits an i64. */
 const AMOUNT_MAX: bigint = 2n ** 63n;
-/** An amount is encoded here, since a DataView of a short body would make V8 move that body off its heap. */
+/** An amount or a ballot is encoded here, since a DataView of a short body would make V8 move that body off its heap. */
 const AMOUNT: Uint8Array = new Uint8Array(COUNTER_AMOUNT_BYTES);
 const AMOUNT_VIEW: DataView = new DataView(AMOUNT.buffer);
+const SCRATCH_BALLOT: Uint8Array = new Uint8Array(BALLOT_BYTES);
+const SCRATCH_BALLOT_VIEW: DataView = new DataView(SCRATCH_BALLOT.buffer);
 
 /**
  * The body of a counterAdd; a negative `amount` is subtracted. Throws MemDbError `counter-overflow` for an amount
@@ -104,27 +107,45 @@ export function decodeCounterName(view: DataView, body: number, end: number): { 
   return { start, length };
 }
 
+/** What a counterEntries reply says of the counter's register. */
+const Register = { none: 0, held: 1, voted: 2 } as const;
+
 /**
- * Reads a counter's per-node entries from a counterEntries reply into `into`. Returns whether the counter also has a
- * Paxos register, which holds its linearizable adds. Throws ProtocolError.
+ * Reads a counter's per-node entries from a counterEntries reply into `into`. Returns the ballot for which the replica has voted in the
+ * counter's register: `NO_BALLOT` if it names none, and undefined if it has no register. Throws ProtocolError.
  */
-export function readCounterEntries(view: DataView, body: number, end: number, into: CounterEntryList): boolean {
+export function readCounterEntries(
+  view: DataView,
+  body: number,
+  end: number,
+  into: CounterEntryList,
+): Ballot | undefined {
   if (end - body < COUNTER_LIST_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'list is cut');
   const count = view.getUint16(body, true);
   const start = body + COUNTER_LIST_HEADER_BYTES;
   const register = view.getUint16(body + 2, true);
-  if (register > 1 || start + count * COUNTER_ENTRY_BYTES > end) {
+  const entriesEnd = register === Register.voted ? end - BALLOT_BYTES : end;
+  if (register > Register.voted || start + count * COUNTER_ENTRY_BYTES > entriesEnd) {
     throw new ProtocolError('bad-request', body, `${count} entries in a body of ${end - body}`);
   }
-  into.read(view, start, count, end);
-  return register === 1;
+  into.read(view, start, count, entriesEnd);
+  if (register === Register.voted) return readBallot(view, entriesEnd);
+  return register === Register.held ? NO_BALLOT : undefined;
 }
 
-/** Encodes a counterEntries reply: a counter's per-node entries, and whether it also has a Paxos register. */
-export function encodeCounterEntries(list: CounterEntryList, hasRegister: boolean): Uint8Array {
-  const bytes = new Uint8Array(counterListBytes(list, 0));
-  new DataView(bytes.buffer).setUint32(0, list.count | (hasRegister ? 1 << 16 : 0), true);
-  bytes.set(list.encoded, COUNTER_LIST_HEADER_BYTES);
+/** Encodes a counterEntries reply. `vote` is what `readCounterEntries` returns; a ballot needs the capability `oneCounterSum`. */
+export function encodeCounterEntries(list: CounterEntryList, vote: Ballot | undefined): Uint8Array {
+  const register = vote === undefined ? Register.none : vote.counter === 0 ? Register.held : Register.voted;
+  const entriesEnd = counterListBytes(list, 0);
+  const bytes = new Uint8Array(entriesEnd + (register === Register.voted ? BALLOT_BYTES : 0));
+  bytes[0] = list.count;
+  bytes[1] = list.count >>> 8;
+  bytes[2] = register;
+  if (list.count !== 0) bytes.set(list.encoded, COUNTER_LIST_HEADER_BYTES);
+  if (vote !== undefined && register === Register.voted) {
+    writeBallot(SCRATCH_BALLOT_VIEW, 0, vote);
+    bytes.set(SCRATCH_BALLOT, entriesEnd);
+  }
   return bytes;
 }
 

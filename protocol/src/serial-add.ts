@@ -10,7 +10,7 @@ import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
  * counterAdd at consistency `serial` (PROTOCOL.md, "Counters"): an add to the counter's Paxos register.
  *
  * request  u8 4 · u8 options · u16 name bytes · name · u64 amount · operation id (option 2) · answered range (option 64)
- * reply    stamp · i64 value of the register
+ * reply    stamp · i64 value of the counter
  */
 export interface SerialAdd {
   readonly name: Uint8Array;
@@ -22,6 +22,8 @@ export interface SerialAdd {
   readonly answered?: AnsweredRange | undefined;
   /** Whether this is a retry, so that an earlier attempt of the request may have arrived. */
   readonly isRepeated: boolean;
+  /** Whether the reply waits until all replicas have the add. It needs the capability `oneCounterSum`. */
+  readonly awaitsAll?: boolean | undefined;
 }
 
 export interface SerialAddReply {
@@ -30,9 +32,9 @@ export interface SerialAddReply {
   readonly value: bigint;
 }
 
-/** Option bits of a linearizable counterAdd: the amount is subtracted; an operation id follows; it is a retry; a range follows the id. */
-const AddOption = { subtracts: 1, operation: 2, repeated: 4, answered: 64 } as const;
-const KNOWN_OPTION_BITS: number = AddOption.subtracts | AddOption.operation | AddOption.repeated;
+/** Option bits of a linearizable counterAdd: the amount is subtracted; an operation id follows; it is a retry; all replicas must have it; a range follows the id. */
+const AddOption = { subtracts: 1, operation: 2, repeated: 4, all: 8, answered: 64 } as const;
+const KNOWN_OPTION_BITS: number = AddOption.subtracts | AddOption.operation | AddOption.repeated | AddOption.all;
 const REQUEST_HEADER_BYTES = 4;
 const INT64_BYTES = 8;
 const AMOUNT_MAX: bigint = 2n ** 63n;
@@ -51,12 +53,14 @@ export function encodeSerialAdd(add: SerialAdd): Uint8Array {
 }
 
 /** Appends what `encodeSerialAdd` returns, for an amount that has been checked. Hot path. */
-export function appendSerialAdd(out: OutgoingBuffer, { name, amount, id, answered, isRepeated }: SerialAdd): void {
+export function appendSerialAdd(out: OutgoingBuffer, add: SerialAdd): void {
+  const { name, amount, id, answered, isRepeated, awaitsAll } = add;
   const subtracts = amount < 0n;
   const options =
     (subtracts ? AddOption.subtracts : 0) |
     (id === undefined ? 0 : AddOption.operation) |
     (isRepeated ? AddOption.repeated : 0) |
+    (awaitsAll === true ? AddOption.all : 0) |
     (answered === undefined ? 0 : AddOption.answered);
   const idBytes = (id === undefined ? 0 : OPERATION_ID_BYTES) + (answered === undefined ? 0 : ANSWERED_BYTES);
   const start = out.reserve(REQUEST_HEADER_BYTES + name.length + INT64_BYTES + idBytes);
@@ -84,7 +88,8 @@ export function decodeSerialAdd(bytes: Uint8Array, view: DataView, start: number
   body.finish();
   const amount = (options & AddOption.subtracts) === 0 ? magnitude : -magnitude;
   const isRepeated = (options & AddOption.repeated) !== 0;
-  return answered === undefined ? { name, amount, id, isRepeated } : { name, amount, id, answered, isRepeated };
+  const add = answered === undefined ? { name, amount, id, isRepeated } : { name, amount, id, answered, isRepeated };
+  return (options & AddOption.all) === 0 ? add : { ...add, awaitsAll: true };
 }
 
 export const SERIAL_ADD_REPLY_BYTES: number = STAMP_BYTES + INT64_BYTES;

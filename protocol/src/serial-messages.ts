@@ -2,6 +2,7 @@ import { readWireWatermark, type WireFloor, writeWireWatermark } from './audit-m
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
 import { briefBytes } from './bytes.js';
+import { CounterEntryList } from './counter-entries.js';
 import {
   decodeSerialState,
   type SerialState,
@@ -26,8 +27,8 @@ export interface SerialName {
  * serialRead     u16 key bytes · u8 namespace · 1 zero · key
  * serialPrepare  u16 key bytes · u8 namespace · 1 zero · ballot · key
  * serialAccept   u16 key bytes · u8 namespace · 1 zero · key · accepted ballot as a stamp · serial state
- * answers        u8 1 refused · u8 1 floor · 2 zero · if refused the promised ballot, else for read and prepare the
- *                floor (purge watermark), stamp and state
+ * answers        u8 1 refused · u8 1 floor · u16 entries · if refused the promised ballot, else for read and prepare the
+ *                floor (purge watermark), u32 bytes and the entries if there are any, stamp and state
  */
 export interface SerialPrepare extends SerialName {
   readonly ballot: Ballot;
@@ -43,8 +44,14 @@ export interface SerialAccept extends SerialName {
  */
 export type SerialAnswer =
   | { readonly kind: 'refused'; readonly promised: Ballot }
-  /** The acceptor's Paxos state of the key. `floor` is its purge watermark, if purges also erase Paxos states. */
-  | { readonly kind: 'state'; readonly state: SerialState; readonly floor?: WireFloor | undefined }
+  | {
+      readonly kind: 'state';
+      readonly state: SerialState;
+      /** The acceptor's purge watermark, if purges also erase Paxos states. */
+      readonly floor?: WireFloor | undefined;
+      /** The entries of a counter, with a promise for its register. They need the capability `oneCounterSum`. */
+      readonly entries?: CounterEntryList | undefined;
+    }
   | { readonly kind: 'accepted' };
 
 const ANSWER_HEADER_BYTES = 4;
@@ -123,12 +130,14 @@ export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
       return bytes;
     }
     case 'state': {
-      const { state, floor } = answer;
+      const { state, floor, entries } = answer;
       const head = new BodyWriter()
         .flag(false)
         .flag(floor !== undefined)
-        .zeros(2);
-      const front = (floor === undefined ? head : writeWireWatermark(head, floor)).stamp(state.accepted).finish();
+        .u16(entries?.count ?? 0);
+      if (floor !== undefined) writeWireWatermark(head, floor);
+      if (entries !== undefined && entries.count !== 0) head.u32(entries.encodedBytes).bytes(entries.encoded);
+      const front = head.stamp(state.accepted).finish();
       const bytes = briefBytes(front.length + serialStateBytes(state));
       bytes.set(front);
       writeSerialState(bytes, new DataView(bytes.buffer, bytes.byteOffset), front.length, state);
@@ -147,18 +156,29 @@ export function decodeSerialAnswer(
 ): SerialAnswer {
   const body = new BodyReader('answer of an acceptor', bytes, view, start, end);
   const isRefused = body.flag('refused');
-  const hasWatermark = hasState && !isRefused && body.flag('floor');
-  body.zeros(hasState && !isRefused ? 2 : 3);
-  if (isRefused) {
-    const promised = body.ballot();
-    body.finish();
-    return { kind: 'refused', promised };
+  if (hasState && !isRefused) {
+    const hasWatermark = body.flag('floor');
+    const count = body.u16('entries');
+    if (!hasWatermark && count === 0) return { kind: 'state', state: readState(body, bytes, view, end) };
+    return {
+      kind: 'state',
+      ...(hasWatermark && { floor: readWireWatermark(body, view) }),
+      ...(count !== 0 && { entries: readEntries(body, view, count) }),
+      state: readState(body, bytes, view, end),
+    };
   }
-  if (hasWatermark)
-    return { kind: 'state', floor: readWireWatermark(body, view), state: readState(body, bytes, view, end) };
-  if (hasState) return { kind: 'state', state: readState(body, bytes, view, end) };
+  body.zeros(3);
+  const answer = isRefused ? ({ kind: 'refused', promised: body.ballot() } as const) : ({ kind: 'accepted' } as const);
   body.finish();
-  return { kind: 'accepted' };
+  return answer;
+}
+
+function readEntries(body: BodyReader, view: DataView, count: number): CounterEntryList {
+  const length = body.u32('bytes of the entries');
+  const start = body.skip(length, 'entries');
+  const entries = new CounterEntryList();
+  entries.read(view, start, count, start + length);
+  return entries;
 }
 
 function readKeyLengthAndNamespace(body: BodyReader): { readonly keyBytes: number; readonly namespace: number } {

@@ -8,6 +8,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import { TIMES_PER_LIFETIME_MAX } from '../counters/lifetime.js';
+import { partsOfEntries } from '../counters/sum.js';
 import { showBytes } from '../model/byte-text.js';
 import { databaseAt } from '../model/database-prefix.js';
 import {
@@ -36,10 +37,10 @@ export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
 
 /**
  * What a write may do to its application. `value` may grow a key. `no-value` may at most leave a tombstone, or is a command,
- * whose growth its proposer judges. `repeat` may have been applied already, and must reach the key to find out. A subtraction is a
- * `bounded-add` too, since it may give a part of a quota back.
+ * whose growth its proposer judges. `repeat` may have been applied already, and must reach the key to find out. A plain
+ * `subtraction` may give a part of a quota back.
  */
-export type WriteKind = 'value' | 'no-value' | 'repeat' | 'add' | 'bounded-add';
+export type WriteKind = 'value' | 'no-value' | 'repeat' | 'add' | 'subtraction' | 'serial-add';
 
 /** The databases that evict take this share of what the rest of their application leaves, so that plain writes find room. */
 const EVICTING_SHARE = 0.9;
@@ -203,7 +204,7 @@ export class ApplicationLimits {
     sentInEpoch: number,
     isLimited: boolean,
   ): ReplyError | undefined {
-    const isCounter = kind === 'add' || kind === 'bounded-add';
+    const isCounter = kind === 'add' || kind === 'subtraction' || kind === 'serial-add';
     const closed = isCounter ? undefined : this.#closed.refusalOf(view, start, length, sentInEpoch);
     if (kind === 'repeat') return closed && CLOSED_AFTER_ATTEMPT;
     if (closed !== undefined) return closed;
@@ -212,7 +213,7 @@ export class ApplicationLimits {
     if (kind === 'no-value') return this.#refusalOfTombstone(tally, hash, view, start, length);
     const refusal = this.#refusalOfGrowth(tally, isLimited);
     if (refusal !== APPLICATION_FULL) return refusal;
-    const goesOn = kind === 'bounded-add' && this.#isRunningLimiter(hash, view, start, length);
+    const goesOn = isCounter && kind !== 'add' && this.#goesOn(kind, hash, view, start, length);
     return goesOn ? undefined : this.#refusalAtLimit(tally, hash);
   }
 
@@ -253,12 +254,16 @@ export class ApplicationLimits {
     return isSure ? APPLICATION_STAYS_FULL : APPLICATION_FULL;
   }
 
-  /** A limiter goes on in a full application, while its register is no larger than one time to live makes it. */
-  #isRunningLimiter(hash: number, view: DataView, start: number, length: number): boolean {
+  /**
+   * A counter goes on in a full application, while its register is no larger than one time to live makes it. One that has only entries
+   * may get a register.
+   */
+  #goesOn(kind: WriteKind, hash: number, view: DataView, start: number, length: number): boolean {
     const { entries } = this.#options.store;
     SCRATCH_ENTRIES.clear();
     entries.collectEntries(hash, view, start, length, SCRATCH_ENTRIES);
-    return entries.hasRegister && (entries.register?.parts.size ?? 0) <= TIMES_PER_LIFETIME_MAX;
+    if (entries.hasRegister) return (entries.register?.parts.size ?? 0) <= TIMES_PER_LIFETIME_MAX;
+    return kind === 'serial-add' && partsOfEntries(SCRATCH_ENTRIES, this.#options.turn.wallMs).size !== 0;
   }
 
   /** Why a write that stores no value must not leave a tombstone for a key that has no record. Only a replica knows. */

@@ -1,13 +1,16 @@
-import type { CounterParts } from '@memdb/protocol';
+import type { Ballot, CounterParts } from '@memdb/protocol';
 import {
   addLiveParts,
   COUNTER_LIST_HEADER_BYTES,
   COUNTER_VALUE_BYTES,
   Consistency,
   CounterEntryList,
+  capabilitiesOf,
+  compareBallots,
   counterListBytes,
   ErrorCode,
   FRAME_HEADER_BYTES,
+  NO_BALLOT,
   Opcode,
   partitionOfHash,
   readCounterEntries,
@@ -48,7 +51,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
   /**
-   * Called to finish the read or deletion of a counter that has a register. The callee clears that, or reads it and adds `entries`.
+   * Called to finish the read or deletion of a counter through its register. The callee clears that, or reads it and adds `entries`.
    */
   readonly onRegister: (
     replyTo: ReplyContext,
@@ -66,6 +69,12 @@ class CounterRead extends QuorumRead {
   readonly merged: MergedCounterEntries = new MergedCounterEntries();
   /** Whether any replica reported that the counter has a register, which holds the adds made through Paxos. */
   hasRegister = false;
+  /** The ballot for which this node had voted in that register, and the replicas that have reported the same vote, as bits. */
+  vote: Ballot = NO_BALLOT;
+  voters = 0;
+  /** What the register counted in that ballot: the sum for a `counterGet`, and the parts for a `counterParts`. */
+  readonly registerSum: CounterSum = new CounterSum();
+  registerParts: CounterParts | undefined;
   /**
    * The counter's entries as read from the local store. They count as this node's answer only once they are synced to
    * disk.
@@ -96,10 +105,18 @@ class CounterRead extends QuorumRead {
   override clear(): void {
     super.clear();
     this.hasRegister = false;
+    this.vote = NO_BALLOT;
+    this.voters = 0;
+    this.registerSum.clear();
+    this.registerParts = undefined;
     this.merged.clear();
     this.own.clear();
     // Old entries may have lost their removals by now. Removing them does no harm, but counting them would.
     if (!this.isDeletion) this.firstCounter = Number.POSITIVE_INFINITY;
+  }
+
+  recordVote(at: number, vote: Ballot): void {
+    if (vote.counter !== 0 && compareBallots(vote, this.vote) === 0) this.voters |= 1 << at;
   }
 
   recordReplicaEntries(at: number, entries: CounterEntryList, self: number): void {
@@ -110,14 +127,15 @@ class CounterRead extends QuorumRead {
 
 /**
  * Coordinates counter reads: merges the per-node entries from a quorum of replicas, with read repair unless a quorum
- * holds all of them (docs/design/counters.md). If the counter also had adds through Paxos, a Paxos read of their
- * total follows. A deletion is a read that repairs the replicas with a removal of each entry that it has found.
+ * holds all of them (docs/design/counters.md). The same answers give the counter's register if a quorum has voted for
+ * one ballot, and otherwise a serial read follows. A deletion is a read that repairs the replicas with a removal of each entry that it has found.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
   /** By `saltedHash` of their session and counter. */
   readonly #inFlight: IntrusiveHashTable<CounterRead> = new IntrusiveHashTable(IN_FLIGHT_BUCKETS);
   readonly #readObjectPool: CounterRead[] = [];
+  readonly #localRead: CounterRead = new CounterRead();
   readonly #scratchEntries: CounterEntryList = new CounterEntryList();
   readonly #scratchSum: CounterSum = new CounterSum();
   readonly #readRepairs: Counter;
@@ -155,18 +173,29 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   #encodeLocalRead(opcode: number, wallMs: number): Uint8Array | undefined {
-    const { register } = this.#options.store.entries;
-    if (register === undefined) return this.#encodeRead(opcode, this.#scratchEntries, wallMs);
-    return encodeCounterRead(
-      opcode,
-      addLiveParts(partsOfEntries(this.#scratchEntries, wallMs), register.parts, wallMs),
-    );
+    const read = this.#localRead;
+    read.opcode = opcode;
+    this.#keepRegister(read);
+    return this.#encodeRead(read, this.#scratchEntries, wallMs);
+  }
+
+  /** Keeps what the register counts that `collectEntries` has just found. Hot path. */
+  #keepRegister(read: CounterRead): void {
+    const { store, turn } = this.#options;
+    const { entries } = store;
+    read.registerSum.clear();
+    read.registerParts = undefined;
+    if (read.opcode === Opcode.counterGet) entries.addRegisterTo(read.registerSum, turn.wallMs);
+    else read.registerParts = addLiveParts(new Map(), entries.register?.parts ?? new Map(), turn.wallMs);
   }
 
   /** The result is valid until the next call. Hot path: a `counterGet` allocates nothing. */
-  #encodeRead(opcode: number, entries: CounterEntryList, wallMs: number): Uint8Array | undefined {
-    if (opcode !== Opcode.counterGet) return encodeCounterRead(opcode, partsOfEntries(entries, wallMs));
+  #encodeRead(read: CounterRead, entries: CounterEntryList, wallMs: number): Uint8Array | undefined {
+    const { opcode, registerSum, registerParts } = read;
+    if (opcode !== Opcode.counterGet)
+      return encodeCounterRead(opcode, addLiveParts(partsOfEntries(entries, wallMs), registerParts ?? new Map(), 0));
     this.#scratchSum.setToSumOf(entries, wallMs);
+    this.#scratchSum.addInt64(registerSum.high, registerSum.low);
     if (!this.#scratchSum.isInRange) return undefined;
     this.#scratchSum.write(SCRATCH_VALUE_VIEW, 0);
     return SCRATCH_VALUE;
@@ -216,6 +245,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.own.clear();
     entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
+    if (entries.hasRegister && !read.isRepairing && !read.isDeletion) {
+      read.vote = entries.vote ?? NO_BALLOT;
+      this.#keepRegister(read);
+    }
     if (read.firstCounter === Number.POSITIVE_INFINITY) {
       read.firstCounter = this.#options.lamport.current;
       read.first.clear();
@@ -242,8 +275,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override onLocalLogDurable(read: CounterRead): void {
-    if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own, this.#options.self);
-    else if ((read.repairSentMask & ~read.failed & (1 << read.set.selfIndex)) !== 0)
+    if (!read.isRepairing) {
+      read.recordReplicaEntries(read.set.selfIndex, read.own, this.#options.self);
+      read.recordVote(read.set.selfIndex, read.vote);
+    } else if ((read.repairSentMask & ~read.failed & (1 << read.set.selfIndex)) !== 0)
       read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
   }
@@ -256,8 +291,9 @@ export class CounterReads extends QuorumReads<CounterRead> {
     start: number,
     end: number,
   ): void {
-    const hasRegister = readCounterEntries(view, start, end, this.#scratchEntries);
-    read.hasRegister ||= hasRegister;
+    const vote = readCounterEntries(view, start, end, this.#scratchEntries);
+    read.hasRegister ||= vote !== undefined;
+    read.recordVote(at, vote ?? NO_BALLOT);
     if (read.isRepairing) read.answered |= 1 << at;
     else read.recordReplicaEntries(at, this.#scratchEntries, this.#options.self);
   }
@@ -336,12 +372,15 @@ export class CounterReads extends QuorumReads<CounterRead> {
   protected override finish(read: CounterRead): void {
     const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister, isDeletion, consistency } =
       read;
-    const { replies, onRegister } = this.#options;
+    const { replies, onRegister, sets } = this.#options;
     const { list } = read.merged;
+    // A proposer counts the entries that it holds, and may have missed their removals. One replica's register may be undecided.
+    const needsRegister = isDeletion
+      ? hasRegister || (read.hasRemoved && capabilitiesOf(sets.format).oneCounterSum)
+      : hasRegister && !read.isQuorum(read.voters);
     this.release(read);
     if (target === undefined) return;
-    // One replica's register may be undecided, so this needs a serial operation, which is linearizable.
-    if (hasRegister)
+    if (needsRegister)
       onRegister(
         { target, opcode, correlation, deadlineMs, isPatient },
         name,
@@ -350,7 +389,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
         consistency,
       );
     else {
-      const body = isDeletion ? NO_BYTES : this.#encodeRead(opcode, list, 0);
+      const body = isDeletion ? NO_BYTES : this.#encodeRead(read, list, 0);
       if (body === undefined) replies.error(target, opcode, correlation, COUNTER_OUT_OF_RANGE_ERROR);
       else replies.body(target, opcode, 0, correlation, body);
     }

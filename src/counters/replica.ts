@@ -1,11 +1,14 @@
 import {
   CounterEntryList,
+  capabilitiesOf,
   counterHash,
   decodeCounterName,
   encodeCounterEntries,
+  NO_BALLOT,
   Opcode,
   readCounterMerge,
 } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { type Replies, type ReplyTarget, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
@@ -13,6 +16,14 @@ import { storeEntries } from './store-entries.js';
 
 /** The most replies to peers' counter reads that may wait for a log sync: typically 4096 × 3 × 36 bytes = 450 KB. */
 const COUNTER_REPLIES_AWAITING_SYNC_MAX = 4096;
+
+export interface CounterReplicaOptions {
+  readonly store: Store;
+  readonly replies: Replies;
+  readonly hashSeed: number;
+  readonly sets: ReplicaSets;
+  readonly onOwnWritesRecovered: () => void;
+}
 
 /**
  * The replica side of counter reads: reports a counter's per-node entries to coordinators, and stores entries that this
@@ -24,12 +35,14 @@ export class CounterReplica {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #hashSeed: number;
+  readonly #sets: ReplicaSets;
   readonly #onOwnWritesRecovered: () => void;
   readonly #scratchEntries: CounterEntryList = new CounterEntryList();
   /** Number of replies that are waiting for a log sync. */
   #repliesAwaitingSync = 0;
 
-  constructor(store: Store, replies: Replies, hashSeed: number, onOwnWritesRecovered: () => void) {
+  constructor({ store, replies, hashSeed, sets, onOwnWritesRecovered }: CounterReplicaOptions) {
+    this.#sets = sets;
     this.#store = store;
     this.#replies = replies;
     this.#hashSeed = hashSeed;
@@ -37,7 +50,7 @@ export class CounterReplica {
   }
 
   /**
-   * Handles a `counterEntries` request: replies with the local entries of the named counter. Throws `ProtocolError` if
+   * Handles a `counterEntries` request: replies with the local entries of the named counter, and the ballot of its register. Throws `ProtocolError` if
    * the body, `bytes[body, end)`, is malformed.
    */
   onEntriesRequest(
@@ -54,7 +67,11 @@ export class CounterReplica {
     const { entries: own } = this.#store;
     entries.clear();
     own.collectEntries(hash, view, start, length, entries);
-    const answer = encodeCounterEntries(entries, own.hasRegister);
+    const { vote } = own;
+    const answer = encodeCounterEntries(
+      entries,
+      capabilitiesOf(this.#sets.format).oneCounterSum ? vote : vote && NO_BALLOT,
+    );
     this.#replyOnceSynced(target, Opcode.counterEntries, correlation, answer, own.lastLsn);
   }
 

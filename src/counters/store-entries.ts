@@ -19,6 +19,7 @@ export function storeEntries(
   const own = SCRATCH_ENTRIES;
   own.clear();
   store.entries.collectEntries(hash, viewOf(name), 0, name.length, own);
+  let outcome: StoreEntriesOutcome = 'stored';
   for (let index = 0; index < entries.count; index++) {
     const isRemoval = entries.isRemoval(index);
     const at = own.find(entries.node(index), entries.generation(index), isRemoval);
@@ -27,8 +28,8 @@ export function storeEntries(
     if (store.admission(size, RecordKind.tombstone) !== 'ok') return 'full';
     const isKept = store.entries.merge(hash, name, 0, name.length, entries, index);
     if (isRemoval) continue;
-    if (!isKept) return 'ended';
-    if (entries.node(index) === store.entries.self) onOwnWritesRecovered();
+    if (!isKept) outcome = 'ended';
+    else if (entries.node(index) === store.entries.self) onOwnWritesRecovered();
   }
-  return 'stored';
+  return outcome;
 }

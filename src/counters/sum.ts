@@ -18,6 +18,10 @@ export class CounterSum {
   high = 0;
   low = 0;
 
+  clear(): void {
+    this.high = this.low = 0;
+  }
+
   /** Sets this sum to what a counter's entries count at `wallMs`. The list must have no entry that its removal has ended. */
   setToSumOf(entries: CounterEntryList, wallMs: number): void {
     let high = 0;

@@ -1,8 +1,10 @@
 import type { CounterParts, SerialState } from '@memdb/protocol';
 import {
+  COUNTER_PART_BYTES,
   countOperations,
   decodeCounterParts,
   REGISTER_NUMBER_BYTES,
+  readCounter,
   serialOperations,
   serialValueOffset,
 } from '@memdb/protocol';
@@ -48,6 +50,20 @@ export function partsOfRegisterAt(view: DataView, offset: number): CounterParts 
   );
   parts.delete(DELETED_AT_MS);
   return parts;
+}
+
+export interface Int64Sum {
+  addInt64(high: number, low: number): void;
+}
+
+/** Adds to `sum` the parts that count at `wallMs`, of a verified record of a register that has a value. Hot path. */
+export function addRegisterAt(view: DataView, offset: number, wallMs: number, sum: Int64Sum): void {
+  const body = serialStateOffset(view, offset);
+  const start = body + serialValueOffset(view, body);
+  const end = recordEnd(view, offset);
+  sum.addInt64(view.getInt32(start + 4, true), view.getUint32(start, true));
+  for (let at = start + (1 + serialOperations(view, body)) * REGISTER_NUMBER_BYTES; at < end; at += COUNTER_PART_BYTES)
+    if (readCounter(view, at) > wallMs) sum.addInt64(view.getInt32(at + 12, true), view.getUint32(at + 8, true));
 }
 
 /** The value of a register's state without its operations. */

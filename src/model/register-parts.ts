@@ -106,6 +106,13 @@ export class RegisterParts {
     return (high === 0 ? lasting : lasting + (BigInt(high) << 32n)) + BigInt(low);
   }
 
+  /** Whether a negative part will expire after `wallMs`, so that the sum rises then. */
+  risesAfter(wallMs: number): boolean {
+    for (let at = 0; at < this.#end; at += COUNTER_PART_BYTES)
+      if (this.#view.getInt32(at + SUM_OFFSET + 4, true) < 0 && readCounter(this.#view, at) > wallMs) return true;
+    return false;
+  }
+
   /** Whether at most `REGISTER_TIMES_MAX` expiries lie after `wallMs`, with this one. */
   hasRoomFor(expiresAtMs: number, wallMs: number): boolean {
     if (this.#end < REGISTER_TIMES_MAX * COUNTER_PART_BYTES) return true;

@@ -66,9 +66,11 @@ export class SerialOperation {
   /** Size limit in bytes for the value that results from this operation. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
   amount = 0n;
-  /** Of an add: the most that the register may sum to, if there is a bound, and for how long it counts, or 0 (see `change.expiresAtMs`). */
+  /** Of an add: the most that the counter may reach, if there is a bound, and for how long it counts, or 0 (see `change.expiresAtMs`). */
   max: bigint | undefined = undefined;
   ttlMs = 0;
+  /** Of the template of an add: whether its reply waits for all replicas. */
+  awaitsAll = false;
   parts: CounterParts | undefined = undefined;
   scripts: ScriptSources | undefined = undefined;
 
@@ -138,6 +140,7 @@ export class SerialOperation {
     this.change.compared.length = 0;
     this.change.value.length = 0;
     this.max = undefined;
+    this.awaitsAll = false;
     this.sequence = 0;
     this.answeredAbove = 0;
     this.answeredUpTo = 0;

@@ -1,4 +1,4 @@
-import type { WireStamp } from '@memdb/protocol';
+import type { CounterEntryList, WireStamp } from '@memdb/protocol';
 import { Namespace } from '@memdb/protocol';
 import { Span } from '../model/span.js';
 import { QuorumRequest } from '../replicas/quorum-requests.js';
@@ -19,6 +19,8 @@ export abstract class Round extends QuorumRequest {
   isOpening = false;
   /** The counter of the decided state that the current proposal continues without a Prepare; otherwise -1. */
   decidedCounter = -1;
+  /** While a proposal is built after a Prepare: the entries of its counter, if this node cannot hold them. */
+  unheldEntries: CounterEntryList | undefined = undefined;
 
   /**
    * The LSN of the proposal's log record, if it is sent on the replication streams. `refused` is the bit mask of the

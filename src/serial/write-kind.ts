@@ -7,10 +7,7 @@ import type { SerialOperation } from './operation.js';
 export function writeKindOf(operation: SerialOperation, opcode: number): WriteKind | undefined {
   const { task, change, mayBeApplied } = operation;
   if (!operation.isWrite) return undefined;
-  if (task === 'add') {
-    if (mayBeApplied || opcode === Opcode.counterDelete) return undefined;
-    return operation.max === undefined && operation.amount >= 0n ? 'add' : 'bounded-add';
-  }
+  if (task === 'add') return mayBeApplied || opcode === Opcode.counterDelete ? undefined : 'serial-add';
   if (mayBeApplied) return 'repeat';
   const replaces =
     change.effect === Effect.put &&

@@ -97,7 +97,7 @@ class Reading {
   answer(replica: Replica, entries: CounterEntryList): void {
     const { opcode, id } = replica.asked[replica.asked.length - 1];
     const out = new OutgoingBuffer();
-    writeFrame(out, opcode, Flag.reply, id, 0, 0, 1, encodeCounterEntries(entries, false));
+    writeFrame(out, opcode, Flag.reply, id, 0, 0, 1, encodeCounterEntries(entries, undefined));
     this.reads.onReply(replica as unknown as PeerLink, out.bytes, out.view, 0, out.end);
   }
 

@@ -10,6 +10,7 @@ import {
   encodeCounterAdd,
   encodeCounterEntries,
   MemDbError,
+  NO_BALLOT,
   ProtocolError,
   readCounterEntries,
   readCounterMerge,
@@ -82,12 +83,12 @@ test('a list of counter entries round-trips, and is refused when truncated or fo
   const property = fc.property(entries, name, (states, written) => {
     const list = listOf(states);
     const read = new CounterEntryList();
-    for (const hasRegister of [false, true]) {
-      const answer = encodeCounterEntries(list, hasRegister);
-      t.is(readCounterEntries(viewOf(answer), 0, answer.length, read), hasRegister);
+    for (const vote of [undefined, NO_BALLOT, { counter: 2 ** 40, node: 3, generation: 7 }]) {
+      const answer = encodeCounterEntries(list, vote);
+      t.deepEqual(readCounterEntries(viewOf(answer), 0, answer.length, read), vote);
       t.deepEqual(textOf(read), textOf(list));
     }
-    const alone = encodeCounterEntries(list, false);
+    const alone = encodeCounterEntries(list, undefined);
     refusesOtherLengths(t, alone, (view, end) => readCounterEntries(view, 0, end, read));
     if (list.count === 0) return;
     const named = new Uint8Array(counterListBytes(list, written.length));

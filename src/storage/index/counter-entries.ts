@@ -1,6 +1,7 @@
-import type { CounterParts, WireStamp } from '@memdb/protocol';
+import type { Ballot, CounterParts, WireStamp } from '@memdb/protocol';
 import {
   type CounterEntryList,
+  NO_BALLOT,
   partitionOfHash,
   readCounter,
   SerialContent,
@@ -10,7 +11,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import { entryGeneration, writeCounterEntryId } from '../../model/counter-entry.js';
-import { partsOfRegisterAt } from '../../model/counter-register.js';
+import { addRegisterAt, type Int64Sum, partsOfRegisterAt } from '../../model/counter-register.js';
 import { KeyValue } from '../../model/key-value.js';
 import {
   COUNTER_ENTRY_VALUE_BYTES,
@@ -32,7 +33,7 @@ import {
   recordNode,
 } from '../../model/record.js';
 import { sameBytes } from '../../model/same-bytes.js';
-import { serialStateOffset } from '../../model/serial-record.js';
+import { isFirm, readPaxosHeaderIntoScratch, serialStateOffset } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';
@@ -81,6 +82,7 @@ export class CounterEntries {
   #nameStart = 0;
   #nameLength = 0;
   #into: CounterEntryList | undefined;
+  #readsRegister = true;
   /** Highest LSN among the records that the last `collectEntries` call found. */
   lastLsn = 0;
   /**
@@ -154,9 +156,17 @@ export class CounterEntries {
 
   /**
    * Adds every entry and removal of the counter `view[nameStart, +nameLength)` to the list, durable or not, and reads its register.
-   * The log must be durable up to `lastLsn` before the result is sent.
+   * The log must be durable up to `lastLsn` before the result is sent. A proposer, which has the register at hand, skips that.
    */
-  collectEntries(hash: number, view: DataView, nameStart: number, nameLength: number, into: CounterEntryList): void {
+  collectEntries(
+    hash: number,
+    view: DataView,
+    nameStart: number,
+    nameLength: number,
+    into: CounterEntryList,
+    readsRegister = true,
+  ): void {
+    this.#readsRegister = readsRegister;
     this.#name = view;
     this.#nameStart = nameStart;
     this.#nameLength = nameLength;
@@ -174,12 +184,13 @@ export class CounterEntries {
     const segment = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
     const { view } = segment;
-    verifyRecord(segment, offset);
     const kind = segment.kindAt(offset);
+    const isRegister = kind === RecordKind.register;
+    if (isRegister && !this.#readsRegister) return;
+    verifyRecord(segment, offset);
     if (kind < RecordKind.counterEntry) return;
     const keyLength = recordKeyLength(view, offset);
     const keyStart = offset + RECORD_HEADER_BYTES;
-    const isRegister = kind === RecordKind.register;
     if (keyLength !== this.#nameLength + (isRegister ? 0 : ENTRY_ID_BYTES)) return;
     if (!sameBytes(view, keyStart, this.#name, this.#nameStart, this.#nameLength)) return;
     if (isRegister) {
@@ -226,6 +237,19 @@ export class CounterEntries {
         parts: partsOfRegisterAt(view, offset),
       }
     );
+  }
+
+  /** The ballot of that register if it counts as a vote, and otherwise `NO_BALLOT`. Undefined without a register. */
+  get vote(): Ballot | undefined {
+    if (this.#register === undefined) return undefined;
+    const head = readPaxosHeaderIntoScratch(this.#register.view, this.#registerOffset);
+    const { acceptedCounter: counter, acceptedNode: node, acceptedGeneration: generation } = head;
+    return head.isVote && isFirm(head) ? { counter, node, generation } : NO_BALLOT;
+  }
+
+  /** Adds to `sum` what that register counts at `wallMs`. Hot path. */
+  addRegisterTo(sum: Int64Sum, wallMs: number): void {
+    if (this.#register !== undefined) addRegisterAt(this.#register.view, this.#registerOffset, wallMs, sum);
   }
 
   /** Log space that one counter entry needs, to check with `Store.admission` before appending it. */
