@@ -11,5 +11,8 @@ export async function canResolve(host: string): Promise<boolean> {
     () => true,
     () => false,
   );
-  return await Promise.race([found, sleep(PATIENCE_MS, false, { ref: false })]);
+  const answered = new AbortController();
+  return await Promise.race([found, sleep(PATIENCE_MS, false, { signal: answered.signal })]).finally(() =>
+    answered.abort(),
+  );
 }

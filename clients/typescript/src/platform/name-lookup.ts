@@ -1,180 +1,130 @@
 import dns, { type LookupAddress } from 'node:dns';
-import { readFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
-import { hostname } from 'node:os';
-import { addressesInHosts, namesToAsk, type ReadText, usesOnlyHostsAndDns } from './name-sources.js';
 import { REAL_TIME } from './real-time.js';
 
-/** After a failure, a name gets the same error for this time, which doubles with each further one. */
+/** After a failure, a name is not looked up for this time, which doubles with each further one. */
 const BACKOFF_FIRST_MS = 100;
 const BACKOFF_MAX_MS = 3200;
 /** A name that nobody has asked for in this time begins anew. */
-const FORGET_MS = 60_000;
-/** DNS is asked directly too if the C library has not answered in this time. */
-const SYSTEM_PATIENCE_MS = 250;
-/** Some networks drop the questions for IPv6 addresses, so the second family gets only this time after the first. */
-const OTHER_FAMILY_MS = 250;
-/** The timeout doubles with each try. */
-const DNS_TRIES = { timeout: 1000, tries: 3 };
-const NO_SUCH_NAME: readonly unknown[] = [dns.NOTFOUND, dns.NODATA, dns.BADNAME];
-const NO_SERVER: readonly unknown[] = [dns.TIMEOUT, dns.CONNREFUSED];
+const FORGET_MS = 3_600_000;
+/** After this time without an answer, a name has the addresses that it had last. */
+const PATIENCE_MS = 250;
+/** Node.js runs so many look-ups at once, and the others in the order of their calls. */
+const LOOKUPS_MAX = 2;
 
 /** What a `NameLookup` needs of its machine. */
 export interface NameSystem {
-  readonly read: ReadText;
-  /** False if the C library follows rules that `/etc/nsswitch.conf` and `/etc/resolv.conf` do not show. */
-  readonly followsFiles: boolean;
-  readonly hostName: () => string;
   readonly monotonicMs: () => number;
-  readonly newResolver: () => Pick<dns.promises.Resolver, 'resolve4' | 'resolve6' | 'cancel'>;
   readonly getaddrinfo: (name: string) => Promise<LookupAddress[]>;
 }
 
-interface Attempt {
-  readonly answer: Promise<LookupAddress[]>;
-  /** Infinite while it runs. */
+interface Name {
+  /** The look-up that waits or runs, or the last one if that has failed. */
+  answer: Promise<LookupAddress[]> | undefined;
+  /** Infinite while a look-up waits or runs. */
   repeatAtMs: number;
-  readonly backoffMs: number;
+  /** 0 unless the last look-up has failed. */
+  backoffMs: number;
+  hasResolved: boolean;
+  /** Undefined once the C library has said that there is no such name. */
+  lastAddresses: LookupAddress[] | undefined;
 }
 
 /**
- * Resolves host names so that one which fails delays no other (docs/reference/nodes.md#host-names).
- * `dns.lookup` cannot: it runs `getaddrinfo` two at a time, without a way to cancel, in the threads that also sync files.
+ * Schedules the C library's look-ups so that names which fail do not hold up the others (docs/design/client.md#host-names).
+ * A look-up cannot be cancelled, and one that fails may take many seconds.
  */
 export class NameLookup {
   readonly #system: NameSystem;
-  /** The attempts that run or have failed, by name. An address is never kept, since a pod's changes. */
-  readonly #attempts: Map<string, Attempt> = new Map();
-  /** Settles when the last call of the C library has ended. */
-  #systemIsFree: Promise<unknown> = Promise.resolve();
+  readonly #names: Map<string, Name> = new Map();
+  /** Each with the function that lets its look-up begin, the oldest first. */
+  readonly #waiting: Map<Name, () => void> = new Map();
+  readonly #running: Set<Name> = new Set();
 
   constructor(system: NameSystem) {
     this.#system = system;
   }
 
-  /** At least one address. Rejects with the code `ENOTFOUND` or `EAI_AGAIN`, as `dns.lookup` does. */
-  addressesOf(name: string): Promise<LookupAddress[]> {
+  /** At least one address. Rejects as `dns.lookup` does. */
+  addressesOf(host: string): Promise<LookupAddress[]> {
     const nowMs = this.#system.monotonicMs();
-    for (const [other, { repeatAtMs }] of this.#attempts)
-      if (nowMs > repeatAtMs + FORGET_MS) this.#attempts.delete(other);
-    const last = this.#attempts.get(name);
-    if (last !== undefined && nowMs < last.repeatAtMs) return last.answer;
-    const attempt: Attempt = {
-      answer: this.#resolve(name),
-      repeatAtMs: Number.POSITIVE_INFINITY,
-      backoffMs: last === undefined ? BACKOFF_FIRST_MS : Math.min(2 * last.backoffMs, BACKOFF_MAX_MS),
+    for (const [other, { repeatAtMs }] of this.#names) if (nowMs > repeatAtMs + FORGET_MS) this.#names.delete(other);
+    const name = this.#names.get(host) ?? {
+      answer: undefined,
+      repeatAtMs: 0,
+      backoffMs: 0,
+      hasResolved: false,
+      lastAddresses: undefined,
     };
-    this.#attempts.set(name, attempt);
-    attempt.answer.then(
-      () => this.#attempts.delete(name),
-      () => {
-        attempt.repeatAtMs = this.#system.monotonicMs() + attempt.backoffMs;
-      },
-    );
-    return attempt.answer;
-  }
-
-  #resolve(name: string): Promise<LookupAddress[]> {
-    const { read, followsFiles, getaddrinfo } = this.#system;
-    // The C library reads digits and dots, such as 127.1, as an address.
-    if (followsFiles && usesOnlyHostsAndDns(read) && !/^[\d.]+$/.test(name)) return this.#askHostsAndDns(name);
-    // Only the C library knows the other sources. It gets one thread, and a name that waits for it also asks DNS.
+    this.#names.set(host, name);
+    if (name.answer === undefined || nowMs >= name.repeatAtMs) name.answer = this.#lookUp(host, name);
+    const { answer, lastAddresses } = name;
+    if (lastAddresses === undefined) return answer;
     return new Promise((resolve, reject) => {
-      let isAnswered = false;
-      const onAnswer = (addresses: LookupAddress[]): void => {
-        isAnswered = true;
-        resolve(addresses);
-      };
-      const askDns = (): void => void this.#askHostsAndDns(name).then(onAnswer, () => {});
-      const patience = REAL_TIME.setTimeout(askDns, SYSTEM_PATIENCE_MS);
-      this.#systemIsFree = this.#systemIsFree
-        .then(() => (isAnswered ? undefined : getaddrinfo(name).then(resolve)))
-        .catch(reject)
+      const patience = REAL_TIME.setTimeout(() => resolve(lastAddresses), PATIENCE_MS);
+      answer
+        .then(resolve, (error) => (name.lastAddresses === undefined ? reject(error) : resolve(lastAddresses)))
         .finally(() => REAL_TIME.clearTimeout(patience));
     });
   }
 
-  async #askHostsAndDns(name: string): Promise<LookupAddress[]> {
-    const { read, hostName, newResolver } = this.#system;
-    const listed = addressesInHosts(name, read);
-    if (listed.length > 0) return ipv6First(listed);
-    const resolver = newResolver();
-    let code = 'ENOTFOUND';
-    for (const full of namesToAsk(name, read, hostName())) {
-      const { found, codes } = await askBothFamilies(resolver, full);
-      if (found.length > 0) return ipv6First(found);
-      if (!codes.every((one) => NO_SUCH_NAME.includes(one))) code = 'EAI_AGAIN';
-      if (codes.length > 0 && codes.every((one) => NO_SERVER.includes(one))) break;
+  async #lookUp(host: string, name: Name): Promise<LookupAddress[]> {
+    const { getaddrinfo, monotonicMs } = this.#system;
+    name.repeatAtMs = Number.POSITIVE_INFINITY;
+    await new Promise<void>((begin) => {
+      this.#waiting.set(name, begin);
+      this.#beginLookups();
+    });
+    try {
+      name.lastAddresses = await getaddrinfo(host);
+      name.hasResolved = true;
+      name.backoffMs = 0;
+      return name.lastAddresses;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === dns.NOTFOUND) name.lastAddresses = undefined;
+      name.backoffMs = Math.min(2 * name.backoffMs || BACKOFF_FIRST_MS, BACKOFF_MAX_MS);
+      throw error;
+    } finally {
+      name.repeatAtMs = monotonicMs() + name.backoffMs;
+      this.#running.delete(name);
+      // A look-up that waits must not keep a program alive that has closed its client.
+      if (this.#waiting.size !== 0) REAL_TIME.setTimeout(() => this.#beginLookups(), 0).unref();
     }
-    throw Object.assign(new Error(`getaddrinfo ${code} ${name}`), { code, syscall: 'getaddrinfo', hostname: name });
+  }
+
+  #beginLookups(): void {
+    for (const [name, begin] of [...this.#waiting].sort(([one], [other]) => rankOf(one) - rankOf(other))) {
+      if (this.#running.size === LOOKUPS_MAX || (hasFailed(name) && [...this.#running].some(hasFailed))) return;
+      this.#waiting.delete(name);
+      this.#running.add(name);
+      begin();
+    }
   }
 }
 
-/** The addresses of a name, and the error code of each question that has failed. */
-async function askBothFamilies(
-  resolver: ReturnType<NameSystem['newResolver']>,
-  name: string,
-): Promise<{ found: LookupAddress[]; codes: unknown[] }> {
-  const [found, codes] = [[] as LookupAddress[], [] as unknown[]];
-  let timer: NodeJS.Timeout | undefined;
-  const limitOther = (): void => {
-    timer ??= REAL_TIME.setTimeout(() => resolver.cancel(), OTHER_FAMILY_MS);
-  };
-  const ask = async (family: 4 | 6): Promise<void> => {
-    try {
-      for (const address of await resolver[`resolve${family}`](name)) found.push({ address, family });
-      if (found.length > 0) limitOther();
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      if (code !== dns.CANCELLED) codes.push(code);
-      // Some servers deny a name that only lacks an IPv6 address, so that answer ends nothing.
-      if (code === dns.NOTFOUND && family === 4) limitOther();
-    }
-  };
-  await Promise.all([ask(4), ask(6)]);
-  REAL_TIME.clearTimeout(timer);
-  return { found, codes };
+function hasFailed({ backoffMs }: Name): boolean {
+  return backoffMs !== 0;
 }
 
-/** As in the C library. Without a route IPv6 fails at once, and Node.js gives only the last address unlimited time. */
-function ipv6First(addresses: LookupAddress[]): LookupAddress[] {
-  return addresses.sort((one, other) => other.family - one.family);
+/** Lower ranks go first: names that work, new ones, those that have worked, and those that never have. */
+function rankOf(name: Name): number {
+  return (hasFailed(name) ? 2 : 0) + (name.hasResolved ? 0 : 1);
 }
-
-/** Bun and Deno resolve names in their own ways, and Deno would ask for permission to read files and variables. */
-const IS_NODE = !('bun' in process.versions || 'deno' in process.versions);
 
 /** The look-ups of this process, which all its clients and nodes share. */
 export const NAMES: NameLookup = new NameLookup({
-  read(path) {
-    try {
-      return readFileSync(path, 'latin1');
-    } catch {
-      return undefined;
-    }
-  },
-  followsFiles:
-    IS_NODE &&
-    process.platform === 'linux' &&
-    !['LOCALDOMAIN', 'RES_OPTIONS', 'HOSTALIASES'].some((name) => name in process.env),
-  hostName: hostname,
   monotonicMs: REAL_TIME.monotonicMs,
-  newResolver: () => new dns.promises.Resolver(DNS_TRIES),
   getaddrinfo: (name) =>
     dns.promises.lookup(name, { all: true, hints: process.platform === 'win32' ? 0 : dns.ADDRCONFIG }),
 });
 
-const lookUpShared: LookupFunction = (name, { all, family }, done) => {
+const lookUpShared: LookupFunction = (name, { all }, done) => {
   NAMES.addressesOf(name).then(
-    (found) => {
-      const [first] = [4, 6].flatMap((one) => found.filter((address) => address.family === (family || one)));
-      if (all) done(null, found);
-      else if (first !== undefined) done(null, first.address, first.family);
-      else done(Object.assign(new Error(`getaddrinfo ENOTFOUND ${name}`), { code: 'ENOTFOUND' }), '');
-    },
+    (found) => (all || found[0] === undefined ? done(null, found) : done(null, found[0].address, found[0].family)),
     (error: Error) => done(error, ''),
   );
 };
 
-/** The option `lookup` of a socket. */
-export const lookup: LookupFunction | undefined = IS_NODE ? lookUpShared : undefined;
+/** The option `lookup` of a socket. Bun and Deno resolve names in their own ways. */
+export const lookup: LookupFunction | undefined =
+  'bun' in process.versions || 'deno' in process.versions ? undefined : lookUpShared;
