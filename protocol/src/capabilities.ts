@@ -6,6 +6,8 @@ const FIRST_FORMATS = {
   plainValues: 9,
   /** A counter's entries count in the results and limits of its serial adds. Promises bring them, and reads bring the register's ballot. */
   oneCounterSum: 9,
+  /** A key's list of operation ids may have a summary for each session, in place of ids that it has dropped. */
+  idSummaries: 9,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -66,8 +66,18 @@ const OUTCOME_OFFSET = STAMP_NODE_OFFSET + 2;
  * The recorded outcome of a Paxos operation. `applied`: its first attempt took effect. `repeated`: a retry took effect.
  * `cancelled`: a `resolve` request cancelled it. `failed`: its comparison failed. In all cases but `applied`, the first
  * attempt may still be in flight.
+ *
+ * From cluster format 9 on, an entry may be a summary, which stands for the dropped ids of its session up to its own sequence.
+ * `forgottenRetries`: the key refuses their retries. `forgotten`: it refuses their first attempts too.
  */
-export const SerialVerdict = { applied: 1, cancelled: 2, failed: 3, repeated: 4 } as const;
+export const SerialVerdict = {
+  applied: 1,
+  cancelled: 2,
+  failed: 3,
+  repeated: 4,
+  forgottenRetries: 5,
+  forgotten: 6,
+} as const;
 
 /** A finished operation with its outcome, which a key's Paxos state remembers in order to deduplicate retries. */
 export interface AppliedOperation {

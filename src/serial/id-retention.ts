@@ -1,3 +1,4 @@
+import type { ProposalDraft } from './draft.js';
 import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from './limits.js';
 
 /**
@@ -6,8 +7,11 @@ import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from '.
  */
 export const DEDUPLICATION_ID_RETENTION_MS = 30_000;
 
+/** An id counts as recent for one to two times this long. That exceeds a client's default timeout. */
+export const RECENT_ID_MS = 2500;
+
 /**
- * For this long after a peer is lost or a retry arrives, keys keep as many operation ids for deduplication as they can.
+ * For this long after a peer is lost or a retry arrives, all ids that are not old count as recent.
  * It is five times a client's default timeout.
  */
 export const SERIAL_RETRY_WINDOW_MS = 10_000;
@@ -18,40 +22,57 @@ export const SERIAL_RETRY_WINDOW_MS = 10_000;
  */
 const EXTRA_DEDUPLICATION_IDS_PER_SWEEP = 24_000;
 
+/** Knows the Lamport counter of one to two periods ago. */
+class CounterSample {
+  counter = 0;
+  readonly #periodMs: number;
+  #nextCounter = 0;
+  #sampledMs = 0;
+
+  constructor(periodMs: number) {
+    this.#periodMs = periodMs;
+  }
+
+  sample(nowMs: number, counter: number): void {
+    if (nowMs - this.#sampledMs < this.#periodMs) return;
+    this.counter = this.#nextCounter;
+    this.#nextCounter = counter;
+    this.#sampledMs = nowMs;
+  }
+}
+
 /**
  * Decides how many operation ids a key remembers after a round. A retry whose first attempt may be forgotten ends as
  * `unknown`, so more is safer, but every round writes and sends the whole list, 28 bytes an operation.
  *
- * - Usually 63, and 4 more for each waiting operation, because on a busy key many overtake a client that retries.
- * - For ten seconds after a lost peer, an opening that not all took, or a retry: as many as fit, up to 1023.
- * - All keys of a node share a budget for those extra operations. Without it, thousands of long rounds would be slow,
+ * - A key keeps the recent ids that their senders have not reported as answered, and 63 earlier ones: 1023 at most.
+ * - All keys of a node share a budget for the ids beyond 63, and 4 more for each waiting operation. Without it, thousands of long rounds would be slow,
  *   cause more retries, and so keep the lists long for ever.
  * - Old operations, of half a minute to a minute ago, are forgotten down to the last 8.
  */
 export class OperationIdRetention {
-  /**
-   * A Lamport counter sampled 30 to 60 seconds ago. Operations whose id and timestamp are below it count as old, and
-   * keys may drop them from their deduplication lists.
-   */
-  oldCounter = 0;
+  readonly #old: CounterSample = new CounterSample(DEDUPLICATION_ID_RETENTION_MS);
+  readonly #recent: CounterSample = new CounterSample(RECENT_ID_MS);
   readonly #operationsMax: number;
   /** The time until which client retries are expected, so that keys keep more operation ids for deduplication. */
   #retriesUntilMs = 0;
   /**
    * How many operation ids beyond the usual limit all Paxos rounds together may still carry until the next periodic
-   * `sweep()`; 0 while no retries are expected.
+   * `sweep()`.
    */
-  #extraBudget = 0;
-  /** When the Lamport clock was last sampled. That happens every `DEDUPLICATION_ID_RETENTION_MS`. */
-  #sampledMs = 0;
-  #sampledCounter = 0;
+  #extraBudget = EXTRA_DEDUPLICATION_IDS_PER_SWEEP;
+  #expectsRetries = false;
 
   constructor(operationsMax: number) {
     this.#operationsMax = operationsMax;
   }
 
+  get oldCounter(): number {
+    return this.#old.counter;
+  }
+
   expectRetries(nowMs: number): void {
-    if (nowMs >= this.#retriesUntilMs) this.#extraBudget = EXTRA_DEDUPLICATION_IDS_PER_SWEEP;
+    this.#expectsRetries = true;
     this.#retriesUntilMs = nowMs + SERIAL_RETRY_WINDOW_MS;
   }
 
@@ -70,14 +91,31 @@ export class OperationIdRetention {
   }
 
   /**
+   * Shortens the list of a round of `roundSize` operations, to `most` ids or fewer. `mayWriteSummaries` is a capability of the
+   * cluster. Hot path.
+   */
+  trim({ head, remembered }: ProposalDraft, most: number, roundSize: number, mayWriteSummaries: boolean): void {
+    const old = this.#old.counter;
+    const recent = this.#expectsRetries ? old : this.#recent.counter;
+    let surplus = 0;
+    if (remembered.count > Math.min(most, SERIAL_REMEMBERED_IDS)) {
+      const earlier = remembered.countBelow(recent);
+      if (mayWriteSummaries && earlier > SERIAL_REMEMBERED_IDS)
+        remembered.summarize(earlier - SERIAL_REMEMBERED_IDS, earlier);
+      if (mayWriteSummaries && remembered.count > most) remembered.summarize(remembered.count - most, remembered.count);
+      surplus = Math.max(0, remembered.countBelow(recent) - SERIAL_REMEMBERED_IDS);
+    }
+    remembered.dropOldestIds(head, Math.min(most, remembered.count - surplus), old, roundSize);
+  }
+
+  /**
    * Called periodically: refills the budget for extra operation ids, and updates which ids count as old. `counter` is
    * the current value of the Lamport clock.
    */
   sweep(nowMs: number, counter: number): void {
-    this.#extraBudget = nowMs < this.#retriesUntilMs ? EXTRA_DEDUPLICATION_IDS_PER_SWEEP : 0;
-    if (nowMs - this.#sampledMs < DEDUPLICATION_ID_RETENTION_MS) return;
-    this.oldCounter = this.#sampledCounter;
-    this.#sampledCounter = counter;
-    this.#sampledMs = nowMs;
+    this.#extraBudget = EXTRA_DEDUPLICATION_IDS_PER_SWEEP;
+    this.#expectsRetries = nowMs < this.#retriesUntilMs;
+    this.#old.sample(nowMs, counter);
+    this.#recent.sample(nowMs, counter);
   }
 }

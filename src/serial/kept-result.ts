@@ -6,48 +6,60 @@ import type { SerialResult } from './result.js';
 
 /**
  * What a key keeps of the value that a client's `change` has returned, to answer a repeat: a byte for the kind, the expiry as a
- * u64, and the value. Of a longer value it keeps a digest, which serves while the key still has that value.
+ * u64, and the value. Of a long value that the key still has, it keeps only a digest.
  */
 const Kind = { absent: 0, value: 1, digest: 2 } as const;
 const HEAD_BYTES = 9;
-const VALUE_BYTES_MAX = 128;
+const SHORT_VALUE_BYTES_MAX = 128;
 const DIGEST_BYTES = 8;
-const SCRATCH = new Uint8Array(HEAD_BYTES + VALUE_BYTES_MAX);
+const SCRATCH = new Uint8Array(HEAD_BYTES + DIGEST_BYTES);
 const SCRATCH_VIEW = viewOf(SCRATCH);
 
-/** `staysInKey`: the change has left that value in the key. Empty if nothing can be kept. Hot path. */
+/** `staysInKey`: the change has left that value in the key. Hot path. */
 export function encodeKeptResult({ hasValue, value, expiresAtMs }: SerialResult, staysInKey: boolean): string {
-  const isLong = hasValue && value.length > VALUE_BYTES_MAX;
-  if (isLong && !staysInKey) return '';
-  SCRATCH[0] = isLong ? Kind.digest : hasValue ? Kind.value : Kind.absent;
   writeCounter(SCRATCH_VIEW, 1, expiresAtMs);
-  let end = HEAD_BYTES;
-  if (isLong) {
-    SCRATCH_VIEW.setUint32(end, hashOf(value, 1), true);
-    SCRATCH_VIEW.setUint32(end + 4, hashOf(value, 2), true);
-    end += DIGEST_BYTES;
-  } else if (hasValue) end = value.copyTo(SCRATCH, SCRATCH_VIEW, end);
-  return latin1Of(SCRATCH, 0, end);
+  if (hasValue && staysInKey && value.length > SHORT_VALUE_BYTES_MAX) {
+    SCRATCH[0] = Kind.digest;
+    return latin1Of(SCRATCH, 0, HEAD_BYTES) + digestOf(value);
+  }
+  SCRATCH[0] = hasValue ? Kind.value : Kind.absent;
+  return latin1Of(SCRATCH, 0, HEAD_BYTES) + (hasValue ? textOf(value) : '');
+}
+
+/** Replaces the digests of the key's value by that value, before a write takes it away. */
+export function keepValueOfDigests(draft: ProposalDraft): void {
+  const { remembered, value } = draft;
+  let digest: string | undefined;
+  for (let index = 0; index < remembered.count && hasString(draft); index++) {
+    const kept = remembered.replies?.[index];
+    if (typeof kept !== 'string' || kept.length !== SCRATCH.length || kept.charCodeAt(0) !== Kind.digest) continue;
+    digest ??= digestOf(value);
+    if (kept.endsWith(digest))
+      remembered.setReply(index, String.fromCharCode(Kind.value) + kept.slice(1, HEAD_BYTES) + textOf(value));
+  }
 }
 
 /** Gives `result` the value that was kept. False if that is no longer known. */
 export function restoreKeptResult(kept: Uint8Array, draft: ProposalDraft, result: SerialResult): boolean {
-  const view = viewOf(kept);
-  const expiresAtMs = readCounter(view, 1);
+  const expiresAtMs = readCounter(viewOf(kept), 1);
   if (kept[0] === Kind.value) result.setValue(new Span().pointToWholeArray(kept.subarray(HEAD_BYTES)), expiresAtMs);
   if (kept[0] !== Kind.digest) return true;
-  const { head, value } = draft;
-  const isSame =
-    head.content === SerialContent.value &&
-    !head.isCollection &&
-    view.getUint32(HEAD_BYTES, true) === hashOf(value, 1) &&
-    view.getUint32(HEAD_BYTES + 4, true) === hashOf(value, 2);
-  if (!isSame) return false;
+  if (!hasString(draft) || latin1Of(kept, HEAD_BYTES, kept.length) !== digestOf(draft.value)) return false;
   draft.copyValueToResult(result);
   result.expiresAtMs = expiresAtMs;
   return true;
 }
 
-function hashOf({ bytes, view, start, length }: Span, seed: number): number {
-  return keyHash(bytes, view, start, length, seed) >>> 0;
+function hasString({ head }: ProposalDraft): boolean {
+  return head.content === SerialContent.value && !head.isCollection;
+}
+
+function textOf({ bytes, start, length }: Span): string {
+  return latin1Of(bytes, start, start + length);
+}
+
+function digestOf({ bytes, view, start, length }: Span): string {
+  SCRATCH_VIEW.setUint32(HEAD_BYTES, keyHash(bytes, view, start, length, 1), true);
+  SCRATCH_VIEW.setUint32(HEAD_BYTES + 4, keyHash(bytes, view, start, length, 2), true);
+  return latin1Of(SCRATCH, HEAD_BYTES, SCRATCH.length);
 }

@@ -2,8 +2,8 @@
 export const OPERATION_IDS_PER_PAXOS_ROUND_MAX = 255;
 
 /**
- * How many operation ids a Paxos-managed key usually keeps to deduplicate retries (63 × 28 bytes = 1.7 KiB). Each
- * queued operation allows `DEDUPLICATION_IDS_PER_QUEUED_OPERATION` more. `serial/id-retention.ts` has the whole rule.
+ * How many operation ids a serial key keeps beside the recent ones (63 × 28 bytes = 1.7 KiB), and how many recent ones it keeps for
+ * each queued operation on an overloaded node. `serial/id-retention.ts` has the whole rule.
  */
 export const SERIAL_REMEMBERED_IDS = 63;
 export const DEDUPLICATION_IDS_PER_QUEUED_OPERATION = 4;

@@ -19,10 +19,10 @@ import type { SerialOperation } from './operation.js';
  */
 const IDS_DROPPED_PER_OPERATION_MAX = 4;
 /**
- * Buffer size, in entries: the longest deduplication list, plus the ids that one Paxos round can add (one per
+ * Buffer size, in entries: the longest deduplication list, plus the ids that one Paxos round can add (an id and a summary per
  * operation, two for the versions on which the round builds, and a claim).
  */
-const CAPACITY: number = SERIAL_OPERATIONS_MAX + OPERATION_IDS_PER_PAXOS_ROUND_MAX + 3;
+const CAPACITY: number = SERIAL_OPERATIONS_MAX + 2 * OPERATION_IDS_PER_PAXOS_ROUND_MAX + 3;
 
 /** A reply, or the page that holds a long one. */
 type ReplyKeptForRetry = string | { readonly name: string; readonly length: number };
@@ -51,6 +51,7 @@ export class DeduplicationList {
    */
   replies: ReplyKeptForRetry[] | undefined = undefined;
   #hasNumbers = false;
+  #hasSummaries = false;
   /** The last report of answered ids since `load`. The operations that a sender has sent together all repeat it. */
   #reporter = 0;
   #reportedUpTo = 0;
@@ -70,6 +71,8 @@ export class DeduplicationList {
     this.replies = undefined;
     this.#reportedUpTo = 0;
     if (count !== 0) this.#span.point(bytes, view, start, count * ENTRY_BYTES).copyTo(this.#bytes, this.#view, 0);
+    this.#hasSummaries = false;
+    for (let index = 0; index < count; index++) this.#hasSummaries ||= this.#isSummaryAt(index);
   }
 
   /** Loads the result of each remembered add into `numbers`, from a counter's stored value. */
@@ -88,12 +91,132 @@ export class DeduplicationList {
       if (view.getInt32(at, true) !== low || readCounter(view, at) !== sequence) continue;
       if (
         view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
-        view.getInt32(at + SESSION_HIGH_OFFSET, true) === sessionHigh
+        view.getInt32(at + SESSION_HIGH_OFFSET, true) === sessionHigh &&
+        !this.#isSummaryAt(at / ENTRY_BYTES)
       ) {
         return at / ENTRY_BYTES;
       }
     }
     return -1;
+  }
+
+  /** The sequence up to which the key refuses every attempt of the operation's session. Hot path. */
+  forgottenOf(head: SerialHead, operation: SerialOperation): number {
+    const index = this.#summaryOf(operation);
+    const counts = index !== -1 && this.outcomeAt(index) === SerialVerdict.forgotten;
+    return counts ? Math.max(head.forgotten, this.#sequenceAt(index)) : head.forgotten;
+  }
+
+  /** The sequence up to which the key may have dropped ids of the operation's session. */
+  forgottenRetriesOf(head: SerialHead, operation: SerialOperation): number {
+    const index = this.#summaryOf(operation);
+    return Math.max(head.forgottenRetries, index === -1 ? 0 : this.#sequenceAt(index));
+  }
+
+  /** The counter up to which the key may have dropped the entries of versions. */
+  forgottenVersions(head: SerialHead): number {
+    let counter = head.forgottenRetries;
+    for (let index = 0; index < this.count; index++)
+      if (this.#isSummaryAt(index)) counter = Math.max(counter, this.#topAt(index));
+    return counter;
+  }
+
+  /** Refuses from now on every attempt of the operation's session up to `sequence` that the list does not have. */
+  refuseUpTo(operation: SerialOperation, sequence: number): void {
+    const { sessionLow, sessionHigh } = operation;
+    let index = this.#summaryOf(operation);
+    if (index === -1) index = this.#appendEntry(0, sessionLow, sessionHigh, SerialVerdict.forgotten, 0, 0);
+    this.#writeSummary(index, Math.max(sequence, this.#sequenceAt(index)), this.counterAt(index), true);
+  }
+
+  #summaryOf({ sessionLow, sessionHigh }: SerialOperation): number {
+    for (let index = 0; index < this.count && this.#hasSummaries; index++)
+      if (this.#isSummaryAt(index) && this.#isOfSessionAt(index, sessionLow, sessionHigh)) return index;
+    return -1;
+  }
+
+  #writeSummary(index: number, sequence: number, counter: number, refusesAll: boolean): void {
+    const at = index * ENTRY_BYTES;
+    const verdict = refusesAll ? SerialVerdict.forgotten : SerialVerdict.forgottenRetries;
+    writeCounter(this.#view, at, sequence);
+    writeCounter(this.#view, at + STAMP_OFFSET, counter);
+    this.#view.setUint32(at + NODE_OFFSET, verdict << 16, true);
+    if (this.replies !== undefined) this.replies[index] = '';
+    this.#hasSummaries = true;
+  }
+
+  #isSummaryAt(index: number): boolean {
+    return this.outcomeAt(index) >= SerialVerdict.forgottenRetries;
+  }
+
+  /** Whether a first attempt may still arrive that only the entry at `index` keeps from taking effect. */
+  #guardsFirstAttemptAt(index: number): boolean {
+    const verdict = this.outcomeAt(index);
+    return verdict !== SerialVerdict.applied && verdict !== SerialVerdict.forgottenRetries;
+  }
+
+  #isOfSessionAt(index: number, low: number, high: number): boolean {
+    const at = index * ENTRY_BYTES;
+    return (
+      this.#view.getInt32(at + SESSION_LOW_OFFSET, true) === low &&
+      this.#view.getInt32(at + SESSION_HIGH_OFFSET, true) === high
+    );
+  }
+
+  #sequenceAt(index: number): number {
+    return readCounter(this.#view, index * ENTRY_BYTES);
+  }
+
+  /** The age of an entry. Its stamp alone is not enough: an operation that wrote nothing has that of the version it found, or none. */
+  #topAt(index: number): number {
+    return Math.max(this.#sequenceAt(index), this.counterAt(index));
+  }
+
+  /** How many of the oldest entries lie below this Lamport counter. */
+  countBelow(counter: number): number {
+    let count = 0;
+    while (count < this.count && this.#topAt(count) < counter) count++;
+    return count;
+  }
+
+  /**
+   * Shortens the list by up to `excess` of its oldest `among` entries. The clients that have the most of those lose their oldest ids
+   * to a summary, so that a client's burst makes the key forget nothing of other clients.
+   */
+  summarize(excess: number, among: number): void {
+    const view = this.#view;
+    const sessions = new Map<number, { high: number; size: number }>();
+    for (let at = 0; at < among * ENTRY_BYTES; at += ENTRY_BYTES) {
+      const [low, high] = [view.getInt32(at + SESSION_LOW_OFFSET, true), view.getInt32(at + SESSION_HIGH_OFFSET, true)];
+      const session = sessions.get(low);
+      if (high < 0 && session === undefined) sessions.set(low, { high, size: 1 });
+      else if (session?.high === high) session.size++;
+    }
+    const wanted = this.count - excess;
+    for (const [low, { high, size }] of [...sessions].sort(([, one], [, other]) => other.size - one.size)) {
+      // A session keeps its newest id.
+      const length = Math.min(size - 1, this.count - wanted + 1);
+      if (length < 2) return;
+      this.#summarizeSession(low, high, length);
+    }
+  }
+
+  /** Replaces the oldest `length` entries of a session, and its summary wherever that is, by one summary. */
+  #summarizeSession(low: number, high: number, length: number): void {
+    let [kept, left, summary, sequence, counter, refusesAll] = [0, length, 0, 0, 0, false];
+    for (let index = 0; index < this.count; index++) {
+      const isTaken = this.#isOfSessionAt(index, low, high) && (left > 0 || this.#isSummaryAt(index));
+      if (isTaken) {
+        sequence = Math.max(sequence, this.#sequenceAt(index));
+        counter = Math.max(counter, this.counterAt(index));
+        refusesAll ||= this.#guardsFirstAttemptAt(index);
+        if (--left !== 0) continue;
+        summary = kept;
+      }
+      this.#moveEntries(index, kept++, 1);
+    }
+    this.count = kept;
+    this.#writeSummary(summary, sequence, counter, refusesAll);
   }
 
   setReply(index: number, reply: string): void {
@@ -151,13 +274,9 @@ export class DeduplicationList {
 
   /** Whether the list has an applied operation that follows the given one of a client, by its terms. */
   hasFollowerOf({ sequence, sessionLow, sessionHigh, terms }: SerialOperation): boolean {
-    const view = this.#view;
     for (let index = 0; index < this.count && terms.followedUpTo > sequence; index++) {
-      const at = index * ENTRY_BYTES;
-      const isOfSession =
-        view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
-        view.getInt32(at + SESSION_HIGH_OFFSET, true) === sessionHigh;
-      const other = readCounter(view, at);
+      const isOfSession = this.#isOfSessionAt(index, sessionLow, sessionHigh);
+      const other = this.#sequenceAt(index);
       if (isOfSession && other > sequence && other <= terms.followedUpTo && this.isAppliedAt(index)) return true;
     }
     return false;
@@ -267,14 +386,12 @@ export class DeduplicationList {
       dropped < droppedMax;
       dropped++
     ) {
-      const sequence = readCounter(view, dropped * ENTRY_BYTES);
-      // The stamp alone is not enough: an operation that wrote nothing has that of the version it found, or none.
-      const top = Math.max(sequence, this.counterAt(dropped));
+      const top = this.#topAt(dropped);
       // A client may `resolve` at any time. In format 1 a shorter list would also count as complete.
       const isAskedLate = !head.isCompact || view.getInt32(dropped * ENTRY_BYTES + SESSION_HIGH_OFFSET, true) < 0;
       const left = count - dropped;
       if (left <= most && (top >= old || (isAskedLate && left <= SERIAL_OPERATIONS_MIN))) break;
-      if (this.outcomeAt(dropped) !== SerialVerdict.applied) head.forgotten = Math.max(head.forgotten, sequence);
+      if (this.#guardsFirstAttemptAt(dropped)) head.forgotten = Math.max(head.forgotten, this.#sequenceAt(dropped));
       head.forgottenRetries = Math.max(head.forgottenRetries, top);
     }
     this.#dropRepliesOfWrites(dropped, old);

@@ -3,8 +3,6 @@ import test from 'ava';
 import { JUMP_STAMPS_MAX } from '../../src/model/lamport-clock.js';
 import { clientOn, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 
-const FORMAT_7 = new Map(['n1', 'n2', 'n3'].map((name) => [name, 7]));
-
 test('a set whose node is frozen is repeated above its bound', (t) =>
   withClient({}, async (db, cluster) => {
     await db.set('key', 'old');
@@ -16,23 +14,19 @@ test('a set whose node is frozen is repeated above its bound', (t) =>
     t.is(db.stats.repeats, 1);
   }));
 
-for (const [title, options, clientOptions] of [
-  ['with repeatWrites: false', {}, { repeatWrites: false }],
-  ['below cluster format 8', { formats: FORMAT_7 }, {}],
-] as const)
-  test(`${title}, such a set ends as unknown, and a read does not wait for it`, (t) =>
-    withClient(
-      options,
-      async (db, cluster) => {
-        await db.set('key', 'old');
-        cluster.world.pause(await proposerOf(db, cluster, 'key'));
-        const [failure, value] = await Promise.all([failureOf(db.set('key', 'new')), db.get('key')]);
-        t.regex(failure, /^timeout unknown/);
-        t.is(value, 'old');
-        t.is(db.stats.repeats, 0);
-      },
-      clientOptions,
-    ));
+test('with repeatWrites: false, such a set ends as unknown, and a read does not wait for it', (t) =>
+  withClient(
+    {},
+    async (db, cluster) => {
+      await db.set('key', 'old');
+      cluster.world.pause(await proposerOf(db, cluster, 'key'));
+      const [failure, value] = await Promise.all([failureOf(db.set('key', 'new')), db.get('key')]);
+      t.regex(failure, /^timeout unknown/);
+      t.is(value, 'old');
+      t.is(db.stats.repeats, 0);
+    },
+    { repeatWrites: false },
+  ));
 
 test('silentAfterMs keeps a client at a node that pauses', (t) =>
   withClient(
@@ -165,13 +159,17 @@ test('a repeat waits while repeats have raised the clocks too fast', (t) =>
     );
   }));
 
-test('a change gets its result although its answer was lost, unless it has replaced a long value', (t) =>
+test('a change gets its result although its answer was lost, unless it has replaced more than 16 KiB', (t) =>
   withClient({}, async (db, cluster) => {
     const long = 'v'.repeat(1000);
-    const change = async (key: string, value: string, then?: { set: string }): Promise<string | undefined> => {
+    const change = async (
+      key: string,
+      value: string,
+      then?: { set: string } | 'delete',
+    ): Promise<string | undefined> => {
       await db.set(key, value, { consistency: 'serial' });
       cluster.world.cut(await proposerOf(db, cluster, key), 'client', { oneWay: true });
-      const result = await db.change(key, { if: 'present', ...(then && { then }), expiry: { ttlMs: 60_000 } }).then(
+      const result = await db.change(key, { if: 'present', ...(then ? { then } : { expiry: { ttlMs: 60_000 } }) }).then(
         ({ before }) => before,
         ({ code }) => code,
       );
@@ -181,7 +179,9 @@ test('a change gets its result although its answer was lost, unless it has repla
     };
     t.is(await change('short', 'old', { set: 'new' }), 'old');
     t.is(await change('touched', long), long);
-    t.is(await change('replaced', long, { set: 'new' }), 'operation-forgotten');
+    t.is(await change('replaced', long, { set: 'new' }), long);
+    t.is(await change('taken', long.repeat(100), 'delete'), long.repeat(100));
+    t.is(await change('too long', long.repeat(17), { set: 'new' }), 'operation-forgotten');
   }));
 
 for (const database of [0, 16])

@@ -4,6 +4,7 @@ import test from 'ava';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
 import { RecordKind } from '../../src/model/record.js';
 import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
@@ -15,6 +16,7 @@ import { writeOf } from '../harness/support/serial-rounds.js';
 const STAMPER = {
   machine: { holdsBack: () => false },
   self: 1,
+  sets: { format: FORMAT_HIGHEST },
   lamport: { next: () => 100 } as unknown as LamportClock,
 } as unknown as ApplyContext;
 
@@ -76,16 +78,16 @@ test('a non-Paxos write that a Paxos round built on is not reapplied on retry, e
 });
 
 /** A key that has dropped the ids up to 70, and a function that gives it the attempts of one client. */
-function busyKey() {
+function busyKey(format = FORMAT_HIGHEST) {
   const draft = opening();
   draft.makeFirm();
   draft.head.forgottenRetries = 70;
-  const attempt = (sequence: number, follows: number, isRepeat: boolean) => {
-    const id = { sequence, sessionLow: 9, sessionHigh: -1, opcode: Opcode.delete };
+  const attempt = (sequence: number, follows: number, isRepeat: boolean, sessionLow = 9) => {
+    const id = { sequence, sessionLow, sessionHigh: -1, opcode: Opcode.delete };
     const operation = Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id);
     operation.terms.follows = follows;
     if (isRepeat) operation.onTriedElsewhere();
-    applyOperation(draft, operation, STAMPER);
+    applyOperation(draft, operation, { ...STAMPER, sets: { format } });
     if (operation.result.kind !== 'applied') draft.failedIds.onDecided(operation);
     return operation.result.kind;
   };
@@ -93,16 +95,21 @@ function busyKey() {
 }
 
 test('the first attempt of a write is refused once its follower has passed its forgotten repeat', (t) => {
-  const { attempt } = busyKey();
-  t.deepEqual(
-    [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
-    ['forgotten', 'applied', 'forgotten'],
-  );
+  for (const { attempt } of [busyKey(8), busyKey()])
+    t.deepEqual(
+      [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
+      ['forgotten', 'applied', 'forgotten'],
+    );
 });
 
-test('a first attempt whose predecessor is forgotten does not make other ids too old', (t) => {
+test('a late write is refused once the first attempt of its follower has passed it', (t) => {
   const { attempt } = busyKey();
-  t.deepEqual([attempt(80, 60, false), attempt(50, 0, false)], ['applied', 'applied']);
+  t.deepEqual([attempt(80, 60, false), attempt(60, 0, false)], ['applied', 'forgotten']);
+});
+
+test('a first attempt whose predecessor is forgotten does not make the ids of other clients too old', (t) => {
+  const { attempt } = busyKey();
+  t.deepEqual([attempt(80, 60, false), attempt(50, 0, false, 10)], ['applied', 'applied']);
 });
 
 test('a write waits for a predecessor that is refused as too old, and comes again with a new id', (t) => {

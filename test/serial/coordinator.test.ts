@@ -2,17 +2,15 @@ import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import { NODE_REMOVED } from '../../src/requests/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
-import { OperationIdRetention, SERIAL_RETRY_WINDOW_MS } from '../../src/serial/id-retention.js';
+import { OperationIdRetention } from '../../src/serial/id-retention.js';
 import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from '../../src/serial/limits.js';
 import { operationOf } from '../harness/support/serial-rounds.js';
 
 const USUAL = SERIAL_REMEMBERED_IDS + DEDUPLICATION_IDS_PER_QUEUED_OPERATION;
 
-test('keys keep more ids for deduplication while retries are expected, within a node-wide budget', (t) => {
+test('keys keep many ids for deduplication, within a node-wide budget', (t) => {
   const memory = new OperationIdRetention(SERIAL_OPERATIONS_MAX);
   const remembered = (held: number): number => memory.maxIdsToKeep(1, held);
-  t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
-  memory.expectRetries(0);
   for (let round = 0; round < 1000; round++) t.is(remembered(USUAL), SERIAL_OPERATIONS_MAX, 'none carries more yet');
   for (let sweep = 0; sweep < 3; sweep++) {
     const rounds = Array.from({ length: 100 }, () => remembered(SERIAL_OPERATIONS_MAX));
@@ -21,8 +19,6 @@ test('keys keep more ids for deduplication while retries are expected, within a 
     t.is(rounds.at(-1), USUAL);
     memory.sweep(0, 1);
   }
-  memory.sweep(SERIAL_RETRY_WINDOW_MS, 1);
-  t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'all is over');
 });
 
 test('a failed serial read reports "not applied", even for an error that gives a write an unknown outcome', (t) => {

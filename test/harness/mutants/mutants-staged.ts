@@ -80,6 +80,14 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     test: 'test/serial/apply.test.ts',
     file: 'dist/src/serial/apply.js',
     find: 'head.forgotten = follows;',
-    replace: '',
+    replace: ';',
+  },
+  {
+    name: 'late-write-passes-follower',
+    why: 'A key takes a write whose predecessor it may have forgotten, and afterwards that predecessor.',
+    test: 'test/serial/apply.test.ts',
+    file: 'dist/src/serial/apply.js',
+    find: 'remembered.refuseUpTo(operation, follows);',
+    replace: ';',
   },
 ];
