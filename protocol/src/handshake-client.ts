@@ -1,7 +1,7 @@
 import { hex, sameBytes } from './bytes.js';
 import { decodeErrorBody } from './error-body.js';
 import { MemDbError, ProtocolError } from './errors.js';
-import { FRAME_HEADER_BYTES, frameFlags, PROTOCOL_VERSION } from './frame.js';
+import { FRAME_HEADER_BYTES, frameFlags } from './frame.js';
 import {
   handshakeProofs,
   type KeyPair,
@@ -22,11 +22,12 @@ import {
   handshakeBody,
   isKeyId,
   isOtherCluster,
+  offerOf,
   ownIdentity,
   WELCOME_BYTES_WITHOUT_PROOF,
   type Welcome,
 } from './handshake-messages.js';
-import { FEATURES_KNOWN, Flag, Opcode, Role } from './opcodes.js';
+import { Flag, Opcode, Role } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
@@ -104,16 +105,17 @@ export class ClientHandshake {
 
   /** Starts the handshake by appending its first frame, `hello`, to `out`. */
   start(out: OutgoingBuffer): void {
-    const { role, keyId, identity, clusterId, generation, bootNonce, advertisedAddress, features } = this.#options;
-    const { random, versions, keyAgreement = naclAgreement } = this.#options;
+    const { role, keyId, identity, clusterId, generation, bootNonce, advertisedAddress } = this.#options;
+    const { random, keyAgreement = naclAgreement } = this.#options;
+    const { min, max, features } = offerOf(this.#options, role);
     const pair = keyAgreement.newPair(random);
     const nonce = new Uint8Array(NONCE_BYTES);
     random(nonce);
     const hello = encodeHello({
-      versionMin: versions?.min ?? PROTOCOL_VERSION,
-      versionMax: versions?.max ?? PROTOCOL_VERSION,
+      versionMin: min,
+      versionMax: max,
       role,
-      features: features ?? FEATURES_KNOWN,
+      features,
       clusterId: clusterId ?? new Uint8Array(UUID_BYTES),
       identity,
       generation: generation ?? 0,
@@ -202,16 +204,15 @@ export class ClientHandshake {
 
   /** The reason to reject a node even though it is authenticated, if there is one. */
   #rejectionReason(welcome: Welcome): MemDbError | undefined {
-    const { identity, bootNonce, clusterId, versions, features } = this.#options;
-    const min = versions?.min ?? PROTOCOL_VERSION;
-    const max = versions?.max ?? PROTOCOL_VERSION;
+    const { identity, bootNonce, clusterId, role } = this.#options;
+    const { min, max, features } = offerOf(this.#options, role);
     if (welcome.version < min || welcome.version > max) {
       return new MemDbError(
         'unsupported-version',
         `The node chose protocol version ${welcome.version}, offered were ${min} to ${max}.`,
       );
     }
-    if ((welcome.features & ~(features ?? FEATURES_KNOWN)) !== 0) {
+    if ((welcome.features & ~features) !== 0) {
       return new MemDbError('bad-request', 'The node chose features that were not offered.');
     }
     if (sameBytes(welcome.identity, identity)) {

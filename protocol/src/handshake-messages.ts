@@ -3,10 +3,17 @@ import { BodyWriter } from './body-writer.js';
 import { ownCopy, sameBytes, viewOf } from './bytes.js';
 import type { ErrorBody } from './error-body.js';
 import { ProtocolError } from './errors.js';
-import { FRAME_HEADER_BYTES, frameBytes, frameOpcode, frameVersion, writeFrameHeader } from './frame.js';
+import {
+  FRAME_HEADER_BYTES,
+  frameBytes,
+  frameOpcode,
+  frameVersion,
+  PROTOCOL_VERSION,
+  writeFrameHeader,
+} from './frame.js';
 import { type KeyAgreement, NONCE_BYTES, PROOF_BYTES, PUBLIC_KEY_BYTES } from './handshake-crypto.js';
 import { ADDRESS_BYTES_MAX, KEY_ID_BYTES_MAX } from './limits.js';
-import { type Opcode, Role } from './opcodes.js';
+import { FEATURES_KNOWN, featuresOfFormat, type Opcode, Role } from './opcodes.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { writeErrorReply } from './reply.js';
 import { UUID_BYTES } from './uuid.js';
@@ -31,12 +38,23 @@ export interface HandshakeOptions {
   readonly bootNonce?: Uint8Array | undefined;
   /** Feature bits to offer. Default: all that this version knows. */
   readonly features?: number | undefined;
+  /** Nodes only: the highest cluster format to offer to another node. */
+  readonly format?: number | undefined;
   /** Fills `bytes` with cryptographically strong randomness. */
   readonly random: (bytes: Uint8Array) => void;
   /** The X25519 implementation to use. Default: tweetnacl. */
   readonly keyAgreement?: KeyAgreement | undefined;
   /** Protocol versions to accept. Default: only `PROTOCOL_VERSION`. */
   readonly versions?: { readonly min: number; readonly max: number } | undefined;
+}
+
+/** What a side offers if the dialer has this role. Between nodes, the highest version is the highest format. */
+export function offerOf(
+  { features = FEATURES_KNOWN, format = 1, versions }: HandshakeOptions,
+  role: Role,
+): { readonly min: number; readonly max: number; readonly features: number } {
+  const max = role === Role.node ? Math.max(format, PROTOCOL_VERSION) : PROTOCOL_VERSION;
+  return { min: PROTOCOL_VERSION, max, ...versions, features: (features | featuresOfFormat(format)) >>> 0 };
 }
 
 /** The fields that describe the sender, common to a hello and a welcome. */

@@ -3,7 +3,7 @@ import { areNamesakes } from './cluster-id.js';
 import { decodeErrorBody } from './error-body.js';
 import type { ErrorCodeName } from './error-codes.js';
 import { ProtocolError } from './errors.js';
-import { FRAME_HEADER_BYTES, frameFlags, PROTOCOL_VERSION } from './frame.js';
+import { FRAME_HEADER_BYTES, frameFlags } from './frame.js';
 import {
   handshakeProofs,
   NONCE_BYTES,
@@ -24,6 +24,7 @@ import {
   type Hello,
   handshakeBody,
   isOtherCluster,
+  offerOf,
   ownIdentity,
 } from './handshake-messages.js';
 import { FEATURES_KNOWN, Feature, Flag, Opcode, Role } from './opcodes.js';
@@ -42,6 +43,8 @@ export interface ServerHandshakeOptions extends HandshakeOptions {
   readonly nodeNumber?: number | undefined;
   /** Returns an error message, with advice, to refuse an authenticated node; undefined to admit it. */
   readonly refuses?: ((peer: ServerHandshakeResult) => string | undefined) | undefined;
+  /** The feature bits that a client or administrator must offer. */
+  readonly clientFeatures?: number | undefined;
   /** Returns an error message to refuse a client; undefined to admit it. Not called for nodes and administrators. */
   readonly refusesClients?: (() => string | undefined) | undefined;
 }
@@ -86,6 +89,8 @@ type ServerState =
 
 /** The same message for a wrong secret, role or key id, so that an attacker cannot find out which key ids exist. */
 const AUTHENTICATION_FAILED = 'Authentication failed. Check the key id, the secret and the role of the key.';
+const CLIENT_TOO_OLD =
+  'This client is older than release 0.3.0, and would misread replies. Upgrade the client library.';
 
 /**
  * The accepting side of the handshake (PROTOCOL.md, "Handshake"); it does no I/O. After a `failed` step, the caller
@@ -172,13 +177,14 @@ export class ServerHandshake {
   }
 
   #onHello(helloBody: Uint8Array, out: OutgoingBuffer): ServerHandshakeStep {
-    const { identity, clusterId, nodeNumber, generation, bootNonce, features, random } = this.#options;
+    const { identity, clusterId, nodeNumber, generation, bootNonce, random } = this.#options;
     const { keyAgreement = naclAgreement } = this.#options;
     const hello = decodeHello(helloBody);
     const refusal = this.#refuseIfHelloUnacceptable(hello, out);
     if (refusal !== undefined) return refusal;
-    const version = Math.min(hello.versionMax, this.#supportedVersions().max);
-    const common = (hello.features & (features ?? FEATURES_KNOWN)) >>> 0;
+    const offer = offerOf(this.#options, hello.role);
+    const version = Math.min(hello.versionMax, offer.max);
+    const common = (hello.features & offer.features) >>> 0;
 
     const pair = keyAgreement.newPair(random);
     const nonce = new Uint8Array(NONCE_BYTES);
@@ -217,16 +223,12 @@ export class ServerHandshake {
     return { kind: 'continue' };
   }
 
-  #supportedVersions(): { readonly min: number; readonly max: number } {
-    return this.#options.versions ?? { min: PROTOCOL_VERSION, max: PROTOCOL_VERSION };
-  }
-
   /**
-   * Refuses a peer for its protocol version or cluster id, or because no more clients are admitted. These checks
+   * Refuses a peer for its protocol version, features or cluster id, or because no more clients are admitted. These checks
    * precede authentication, as they reveal nothing secret. Returns undefined if the peer passes.
    */
   #refuseIfHelloUnacceptable(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
-    const { min, max } = this.#supportedVersions();
+    const { min, max } = offerOf(this.#options, hello.role);
     if (hello.versionMax < min || hello.versionMin > max) {
       const ranges = `this node speaks protocol versions ${min} to ${max}, the peer ${hello.versionMin} to ${hello.versionMax}`;
       return failHandshake(
@@ -237,7 +239,9 @@ export class ServerHandshake {
         ranges,
       );
     }
-    const clusterId = this.#options.clusterId;
+    const { clusterId, clientFeatures = 0 } = this.#options;
+    if (hello.role !== Role.node && (clientFeatures & ~hello.features) !== 0)
+      return failHandshake(out, Opcode.hello, 'unsupported-version', CLIENT_TOO_OLD, 'the client is too old');
     if (
       clusterId !== undefined &&
       isOtherCluster(clusterId, hello.clusterId) &&

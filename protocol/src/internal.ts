@@ -5,7 +5,7 @@
 
 export { APPLICATION_NAME_BYTES_MAX, openCountOf, withoutShrinking } from './applications.js';
 export { readWireWatermark, writeWireWatermark } from './audit-messages.js';
-export { featuresOfFormat, formatOfFeatures } from './opcodes.js';
+export { commonFormatOf, featuresOfFormat } from './opcodes.js';
 export { highestRemembered } from './operation-ids.js';
 export { HELD_SERIAL } from './peer-messages.js';
 export { peerCountOf } from './placement.js';

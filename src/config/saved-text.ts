@@ -1,14 +1,6 @@
 /** Turns the files that people save into text. A byte order mark, as Excel and PowerShell write one, names the encoding. */
 import { TextDecoder } from 'node:util';
-
-const getBOMEncoding = ([a, b, c]: Uint8Array): string | undefined =>
-  a === 0xff && b === 0xfe
-    ? 'utf-16le'
-    : a === 0xfe && b === 0xff
-      ? 'utf-16be'
-      : `${[a, b, c]}` === '239,187,191'
-        ? 'utf-8'
-        : undefined;
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 /** The decoder for a file that begins with `start`. `encoding` holds if it has no byte order mark. */
 export function decoderOfSavedFile(start: Uint8Array, fatal: boolean, encoding = 'utf-8'): TextDecoder {

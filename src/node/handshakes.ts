@@ -5,7 +5,7 @@ import type {
   ServerHandshakeResult,
 } from '@memdb/protocol';
 import { FEATURES_KNOWN, Feature, parseUuid, Role, roleName } from '@memdb/protocol';
-import { featuresOfFormat, formatOfFeatures } from '@memdb/protocol/internal';
+import { commonFormatOf } from '@memdb/protocol/internal';
 import { formatRefusal } from '../cluster/epochs/formats.js';
 import { formatAddress } from '../ports/address.js';
 import type { Identity } from './identity.js';
@@ -42,6 +42,7 @@ export function incomingHandshakeOptions(
     keys: (role, keyId) => lookUpAuthSecret(keys, role, keyId),
     isOfOtherRole: (role, keyId) => secretInRole(keys, role, keyId) === undefined,
     nodeNumber: node.number,
+    clientFeatures: Feature.collections,
     refuses: (peer) => reasonToRefusePeer(node, peer),
     ...commonHandshakeOptions(node, identity, options),
   };
@@ -58,10 +59,10 @@ export function reasonToRefusePeer(
   { membership, topology }: NodeState,
   peer: ClientHandshakeResult | ServerHandshakeResult,
 ): string | undefined {
-  const { identity: uuid, features } = peer;
+  const { identity: uuid } = peer;
   const stale = membership?.refusalOf({ ...peer, uuid });
   if (stale !== undefined || topology === undefined) return stale;
-  const refusal = formatRefusal(topology, formatOfFeatures(features), `node ${uuid}`);
+  const refusal = formatRefusal(topology, commonFormatOf(peer), `node ${uuid}`);
   return refusal !== undefined && topology.nodes.some((node) => node.uuid === uuid) ? refusal : undefined;
 }
 
@@ -79,10 +80,10 @@ function secretInRole(keys: NodeKeys, role: Role, keyId: string): Uint8Array | u
 }
 
 function commonHandshakeOptions(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {
-  const features = (options.features ?? FEATURES_KNOWN) & ~(options.disk === undefined ? 0 : Feature.diskless);
   return {
     clusterId: node.topology?.clusterId ?? new Uint8Array(16),
-    features: (features | featuresOfFormat(highestAllowedFormatVersion(options.config))) >>> 0,
+    features: FEATURES_KNOWN & ~(options.disk === undefined ? 0 : Feature.diskless),
+    format: highestAllowedFormatVersion(options.config),
     random: (bytes: Uint8Array) => options.random.fill(bytes),
     keyAgreement: options.keyAgreement,
     identity: parseUuid(uuid),

@@ -139,10 +139,6 @@ export interface NodeOptions extends NodePorts {
   readonly keyAgreement?: KeyAgreement;
   /** The protocol versions that the node speaks; default: only that of this program. */
   readonly protocolVersions?: { readonly min: number; readonly max: number };
-  /**
-   * Bit mask of the protocol features that the node offers to peers and clients; default: all that this release knows.
-   */
-  readonly features?: number;
   /** Options of the Redis endpoint; undefined turns the endpoint off. */
   readonly redis?: RedisOptions | undefined;
   /**

@@ -9,6 +9,7 @@ import {
   type ServerHandshakeResult,
   type WireRequest,
 } from '@memdb/protocol';
+import { commonFormatOf } from '@memdb/protocol/internal';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import type { Timers } from '../ports/timers.js';
 import type { ErrorBoundary } from '../requests/error-boundary.js';
@@ -58,7 +59,7 @@ export class ReconfigurationRequests {
       return;
     }
     if (opcode === Opcode.epochChange) {
-      const older = peer.role === Role.node ? reconfigurer.formatRefusal(peer.features) : undefined;
+      const older = peer.role === Role.node ? reconfigurer.formatRefusal(commonFormatOf(peer)) : undefined;
       const impossible = isMember
         ? reconfigurer.outdatedRefusal(request, frameEpoch(view, start))
         : reconfigurer.removalRefusal(request);

@@ -1,14 +1,13 @@
-import { BodyWriter, decodeSerialRequest, FEATURES_KNOWN, Feature, Opcode, textBytes, viewOf } from '@memdb/protocol';
+import { BodyWriter, decodeSerialRequest, Opcode, textBytes, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import type { FakeRequest } from '../harness/support/fake-server.js';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
 /** A client whose nodes hand each `query` and `execute` to `onCommand`, with its number from 1. */
-async function scripted(onCommand: (request: FakeRequest, count: number) => void, features = FEATURES_KNOWN) {
+async function scripted(onCommand: (request: FakeRequest, count: number) => void) {
   const fake = new FakeWorld(3);
   const asked: FakeRequest[] = [];
   for (const server of fake.cluster.servers) {
-    server.features = features;
     server.script = (request) => {
       if (request.opcode !== Opcode.query && request.opcode !== Opcode.execute) return undefined;
       onCommand(request, asked.push(request));
@@ -45,16 +44,6 @@ test('a pop whose hedge stays unanswered has an unknown outcome, although its fi
   const error = await fake.failure(db.list('jobs').popFirst());
   t.like(error, { code: 'timeout', outcome: 'unknown' });
   t.truthy(error.operationId);
-});
-
-test('a node without collections is named as too old', async (t) => {
-  const refuse = (request: FakeRequest): void => request.session.sendError(request, 'bad-request');
-  const { fake, db } = await scripted(refuse, FEATURES_KNOWN & ~Feature.collections);
-  for (const call of [() => db.hash('h').size(), () => db.hash('h').set('f', 'v')]) {
-    const error = await fake.failure(call());
-    t.like(error, { code: 'not-supported', outcome: 'not-applied' });
-    t.regex(error.message, /earlier release/);
-  }
 });
 
 test('a reply of the wrong shape ends its connection, and another replica is asked', async (t) => {

@@ -1,5 +1,4 @@
 import { type Client, MemDbError } from '@memdb/client';
-import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { simulateResets } from '../harness/simulator/scenarios/resets.js';
@@ -35,13 +34,11 @@ test('a client reconnects to a diskless cluster that restarted empty, and retrie
   for (const seed of [1, 2, 3]) t.deepEqual((await simulateResets({ seed })).broken, [], `seed ${seed}`);
 });
 
-const older = new Map([['n1', FEATURES_KNOWN & ~Feature.diskless]]);
 const PINNED: Record<string, readonly [SimClusterOptions, SimClusterOptions]> = {
   'a cluster with disks, founded anew': [{ nodes: 1 }, { nodes: 1 }],
   'a cluster with disks, replaced by one without': [{ nodes: 1 }, DISKLESS],
   'a cluster without disks, replaced by one with disks': [DISKLESS, { nodes: 1 }],
   'a cluster without disks, replaced by one of another name': [DISKLESS, { ...DISKLESS, name: 'other' }],
-  'a cluster with a node that does not say that it has no disk': [{ ...DISKLESS, features: older }, DISKLESS],
   // The first initial member waits for the second, and accepts connections meanwhile.
   'a cluster with disks whose nodes come back empty': [{ nodes: 2 }, { nodes: 2 }],
 };

@@ -1,4 +1,3 @@
-import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { simulateServers } from '../harness/simulator/scenarios/servers.js';
@@ -45,25 +44,6 @@ test('a process eventually joins alone if the other processes of its server neve
   servers.processes[0] = 3;
   cluster.start(['n2']);
   t.true(world.runUntil(() => cluster.node('n2').notReadyReason() === undefined, world.nowMs + 60_000));
-});
-
-test('a multi-process server cannot join while a member runs an older release without multi-process support', (t) => {
-  const features = new Map([['n2', FEATURES_KNOWN & ~Feature.servers]]);
-  const { world, servers, cluster } = running([1, 1], { features });
-  servers.processes[0] = 2;
-  servers.start(0);
-  world.run(world.nowMs + 15_000);
-  t.is(cluster.topology?.epoch, 1);
-  const said = cluster.ports('n3').telemetry.lines.map(({ fields }) => String(fields.message));
-  for (const who of ['node 2', 'n2:10000']) {
-    t.true(
-      said.some((line) => line.includes(`${who} runs a release without node.processes`)),
-      who,
-    );
-  }
-  cluster.shutDown('n2');
-  features.clear();
-  t.true(servers.settle());
 });
 
 test('a server with a wrong clock has one vote in the majority clock, however many processes it runs', (t) => {

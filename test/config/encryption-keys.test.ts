@@ -3,7 +3,7 @@ import { ConfigError } from '../../src/config/config-error.js';
 import { formatEncryptionKey, parseEncryptionKeys } from '../../src/config/encryption-keys.js';
 import { encryptionKeyOf } from '../../src/model/file-cipher.js';
 
-const [ONE, OTHER] = [0xfb, 0x17].map((byte) => encryptionKeyOf(Buffer.alloc(32, byte)));
+const [ONE, OTHER] = [0xfb, 0x17].map((byte) => encryptionKeyOf(new Uint8Array(32).fill(byte)));
 const hex = Buffer.from(ONE.secret).toString('hex');
 const parse = (text: string | Buffer) => parseEncryptionKeys('my.key', Buffer.from(text));
 

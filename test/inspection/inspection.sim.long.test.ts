@@ -1,6 +1,5 @@
 import { type Client, createClient } from '@memdb/client';
 import { clusterActivity, clusterConnections, clusterSlowRequests } from '@memdb/client/tools';
-import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
 import test from 'ava';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { simulateInspection } from '../harness/simulator/scenarios/inspection.js';
@@ -125,14 +124,16 @@ test('a command of many quick operations is slow as a whole, and a blocking pop 
   );
 });
 
-test('reports name the nodes that are dead or of an older release', async (t) => {
-  const stage = new Stage({ nodes: 3, features: new Map([['n2', FEATURES_KNOWN & ~Feature.inspection]]) });
-  const [older, dead] = ['n2', 'n3'].map((name) => stage.cluster.node(name).number);
+test('reports name the nodes that are dead', async (t) => {
+  const stage = new Stage({ nodes: 3 });
+  const dead = stage.cluster.node('n3').number;
   await stage.settle(stage.admin.ready());
   stage.cluster.crash('n3');
   const { connections, missing } = await stage.settle(clusterConnections(stage.admin));
-  t.deepEqual(missing.map(({ node }) => node).sort(), [older, dead].sort());
-  t.regex(missing.find(({ node }) => node === older)?.reason ?? '', /release/);
+  t.deepEqual(
+    missing.map(({ node }) => node),
+    [dead],
+  );
   t.like(
     connections.find(({ protocol }) => protocol === 'redis'),
     { clientKey: 'app', clientName: 'worker', requests: 2, lastOperation: 'client' },

@@ -1,27 +1,16 @@
 import { createClient } from '@memdb/client';
-import { FEATURES_KNOWN, Feature, FRAME_HEADER_BYTES, Opcode, OutgoingBuffer, RequestOption } from '@memdb/protocol';
 import test from 'ava';
-import { BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
-import { writeKeyRequest } from '../harness/support/wire.js';
 
 const MINUTE = 60_000;
 const LEVELS = ['one', 'quorum', 'all', 'serial'] as const;
 
-/** Five nodes, of which the `older` ones cannot return expiries, and a client. */
-async function connected(older: readonly string[] = []) {
+/** Five nodes and a client. */
+async function connected() {
   const world = new SimWorld(4);
-  const features = new Map(older.map((name) => [name, FEATURES_KNOWN & ~Feature.deadline]));
-  const hangUps: string[] = [];
-  const cluster = new SimCluster(world, {
-    nodes: 5,
-    features,
-    onLine: (name, { event, fields }) => {
-      if (event === 'session-malformed') hangUps.push(`${name}: ${String(fields.reason)}`);
-    },
-  });
+  const cluster = new SimCluster(world, { nodes: 5 });
   cluster.start();
   cluster.awaitReady();
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
@@ -31,7 +20,7 @@ async function connected(older: readonly string[] = []) {
   await settle(db.set('plain', 'value', { ttlMs: MINUTE, consistency: 'all' }));
   await settle(db.set('serial', 'value', { ttlMs: MINUTE, consistency: 'serial' }));
   await settle(db.set('stays', 'value', { consistency: 'all' }));
-  return { world, cluster, db, settle, hangUps };
+  return { world, cluster, db, settle };
 }
 
 type Connected = Awaited<ReturnType<typeof connected>>;
@@ -70,38 +59,4 @@ test('every read can return the expiry of the value, also when it is forwarded',
   t.is((await settle(db.quorumGet('stays'))).expiresAt, undefined);
   const absent = await settle(db.getVersion('absent'));
   t.deepEqual([absent.value, absent.expiresAt], [undefined, undefined]);
-});
-
-test('reads succeed with nodes of the oldest release, which are never asked for the expiry time of a value', async (t) => {
-  const all = await connected(['n1', 'n2', 'n3', 'n4']);
-  const { db, settle, hangUps } = all;
-  for (const key of ['plain', 'serial']) {
-    const heal = await cutReplicas(all, key);
-    t.is((await settle(db.quorumGet(key))).value, 'value');
-    for (const consistency of LEVELS) t.is((await settle(db.getVersion(key, { consistency }))).value, 'value');
-    heal();
-  }
-  t.deepEqual(hangUps, []);
-  t.deepEqual([...all.cluster.fatal], []);
-});
-
-test('a read that asks for the expiry without negotiating that feature is refused, without a disconnect', (t) => {
-  const world = new SimWorld(5);
-  const cluster = new SimCluster(world, { nodes: 1, features: new Map([['n1', FEATURES_KNOWN & ~Feature.deadline]]) });
-  cluster.start();
-  cluster.awaitReady();
-  const client = new BareClient(world.createPorts('client'), { host: 'n1', port: SIM_PORT });
-  const replies: BareReply[] = [];
-  const settle = (count: number): boolean => world.runUntil(() => replies.length === count, world.nowMs + 5000);
-  t.true(world.runUntil(() => client.ready, world.nowMs + 5000));
-  const out = new OutgoingBuffer();
-  writeKeyRequest(out, Opcode.get, 1000, 0, 0, 0, LEVEL.quorum, 'key');
-  out.view.setUint8(FRAME_HEADER_BYTES + 1, RequestOption.deadline);
-  client.expectRaw(1000, (reply) => replies.push(reply));
-  client.sendRaw(out.bytes.slice(0, out.end));
-  t.true(settle(1));
-  t.like(replies[0].error, { code: 'not-supported', outcome: 'not-applied' });
-  client.get('key', LEVEL.quorum, (reply) => replies.push(reply));
-  t.true(settle(2));
-  t.true(replies[1].absent);
 });

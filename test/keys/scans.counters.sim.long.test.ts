@@ -1,5 +1,5 @@
-import { type Client, createClient, type MemDbError } from '@memdb/client';
-import { clientOperationId, FEATURES_KNOWN, Feature, Namespace, Opcode, Resolution } from '@memdb/protocol';
+import { type Client, createClient } from '@memdb/client';
+import { clientOperationId, Namespace, Opcode, Resolution } from '@memdb/protocol';
 import test from 'ava';
 import { BareClient, type BareReply } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
@@ -120,29 +120,4 @@ test('a counter scan lists each existing counter exactly once, while new ones ap
     );
     t.is(cluster.fatal.size, 0);
   }
-});
-
-test('a counter scan fails with advice to upgrade while a node runs an older release, and works afterwards', async (t) => {
-  const features = new Map([['n3', FEATURES_KNOWN & ~Feature.counterScan]]);
-  const hangUps: string[] = [];
-  const { cluster, db, settle, connect } = running(3, {
-    features,
-    onLine: (name, { event, fields }) => {
-      if (event === 'session-malformed') hangUps.push(`${name}: ${String(fields.reason)}`);
-    },
-  });
-  await settle(addToAll(db, ['a', 'b'], 'quorum'));
-  for (const host of ['n1', 'n3']) {
-    const one = connect(`at ${host}`, [{ host, port: SIM_PORT }]);
-    const error = (await t.throwsAsync(settle(all(one.counters())))) as MemDbError;
-    t.like(error, { code: 'not-supported', outcome: 'not-applied', retryable: false });
-    t.regex(error.message, /ode 3 is of an earlier release.*upgrade/);
-  }
-  t.deepEqual(await settle(all(db.keys())), []);
-  features.clear();
-  cluster.crash('n3');
-  cluster.start(['n3']);
-  cluster.awaitReady();
-  t.deepEqual(await settle(all(db.counters())), ['a', 'b']);
-  t.deepEqual(hangUps, []);
 });

@@ -3,8 +3,6 @@ import {
   clientOperationId,
   EXPIRES_AT_MS_MAX,
   encodeSerialRequest,
-  FEATURES_KNOWN,
-  Feature,
   Namespace,
   Opcode,
   OutgoingBuffer,
@@ -23,7 +21,6 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const HOUR = 3_600_000;
 /** Latency of each message of the client and of n1, so that an expiry sent as a time to live shifts visibly. */
 const DETOUR_MS = 20;
-const OLDER = FEATURES_KNOWN & ~Feature.expiresAt;
 
 const WRITES: Readonly<Record<string, (db: Client, key: string, expiresAt: Date) => Promise<unknown>>> = {
   set: (db, key, expiresAt) => db.set(key, 'v', { expiresAt }),
@@ -40,16 +37,9 @@ const WRITES: Readonly<Record<string, (db: Client, key: string, expiresAt: Date)
 };
 
 /** Five nodes, and a client that reaches only n1, which has to forward most keys. */
-async function throughOneNode(older: readonly string[]) {
+async function throughOneNode() {
   const world = new SimWorld(6);
-  const features = new Map(older.map((name) => [name, OLDER]));
-  const hangUps: string[] = [];
-  const cluster = new SimCluster(world, {
-    nodes: 5,
-    redis: true,
-    features,
-    onLine: (name, { event }) => event === 'session-malformed' && hangUps.push(name),
-  });
+  const cluster = new SimCluster(world, { nodes: 5, redis: true });
   cluster.start();
   cluster.awaitReady();
   const settle = <Result>(promise: Promise<Result>): Promise<Result> => world.settle(promise, world.nowMs + 30_000);
@@ -67,7 +57,7 @@ async function throughOneNode(older: readonly string[]) {
   const ask = (...words: string[]) => settle(new Promise((done) => redis.send([words], (_, reply) => done(reply))));
   const expiryOf = async (key: string): Promise<number> => Number((await settle(judge.getVersion(key))).expiresAt);
   const nearMs = Math.round(ports.clock.wallMs()) + HOUR;
-  return { db, judge, settle, ask, deadlineOf: expiryOf, nearMs, hangUps };
+  return { db, judge, settle, ask, deadlineOf: expiryOf, nearMs };
 }
 
 /** Enough keys for n1 to be the first replica of some, a later replica of some, and not a replica of the rest. */
@@ -76,7 +66,7 @@ function keysFor(label: string): string[] {
 }
 
 test('every write stores its expiry to the millisecond, also when it is forwarded', async (t) => {
-  const { db, judge, settle, ask, deadlineOf, nearMs } = await throughOneNode([]);
+  const { db, judge, settle, ask, deadlineOf, nearMs } = await throughOneNode();
   for (const deadlineMs of [nearMs, EXPIRES_AT_MS_MAX]) {
     for (const [name, write] of Object.entries(WRITES)) {
       for (const key of keysFor(`${name} ${deadlineMs}`)) {
@@ -93,7 +83,7 @@ test('every write stores its expiry to the millisecond, also when it is forwarde
 });
 
 test('a write whose expiry has passed leaves the key absent', async (t) => {
-  const { db, settle } = await throughOneNode([]);
+  const { db, settle } = await throughOneNode();
   for (const [name, write] of Object.entries(WRITES)) {
     if (name.startsWith('set') && !name.includes('serial')) await settle(db.set(name, 'old'));
     await settle(write(db, name, new Date(1)));
@@ -101,35 +91,7 @@ test('a write whose expiry has passed leaves the key absent', async (t) => {
   }
 });
 
-for (const older of [['n1'], ['n2', 'n3', 'n4', 'n5']]) {
-  test(`nodes of an older release (${older}) receive an expiry as the remaining time to live`, async (t) => {
-    const { db, settle, deadlineOf, nearMs, hangUps } = await throughOneNode(older);
-    for (const [name, write] of Object.entries(WRITES)) {
-      const outcomes = new Set<string>();
-      for (const key of keysFor(name)) {
-        await settle(write(db, key, new Date(nearMs)));
-        const laterMs = (await deadlineOf(key)) - nearMs;
-        t.true(laterMs >= 0 && laterMs < 10 * DETOUR_MS, `${key}: ${laterMs} ms`);
-        const far = write(db, `far ${key}`, new Date(EXPIRES_AT_MS_MAX));
-        const refusal = await settle(far.then(() => undefined).catch((error) => error));
-        outcomes.add(`${refusal?.code} ${refusal?.outcome}`);
-        t.is(await deadlineOf(`far ${key}`), refusal === undefined ? EXPIRES_AT_MS_MAX : Number.NaN);
-      }
-      t.true(outcomes.has('bad-request not-applied'), name);
-    }
-    t.deepEqual(hangUps, []);
-  });
-}
-
-test('a far-future expiry set by a Redis command stays exact in a cluster with older-release nodes', async (t) => {
-  const { ask, deadlineOf } = await throughOneNode(['n2', 'n3', 'n4', 'n5']);
-  for (const key of keysFor('redis')) {
-    t.is(await ask('SET', key, 'v', 'EXAT', '4102444800'), '+OK\r\n');
-    t.is(await deadlineOf(key), 4102444800000);
-  }
-});
-
-test('a node refuses an expiry that is out of range, or sent without the negotiated feature', (t) => {
+test('a node refuses an expiry that is out of range', (t) => {
   const header = { flags: 0, correlation: 1000, deadlineMs: 0, counter: 1, epoch: 0 };
   const key = { bytes: Uint8Array.of(107), view: new DataView(Uint8Array.of(107).buffer), length: 1 };
   const serial = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, expiresAtMs: 1, isRepeated: false };
@@ -143,27 +105,22 @@ test('a node refuses an expiry that is out of range, or sent without the negotia
     [(out) => writeSetManyRequest(out, { ...header, opcode: Opcode.setMany }, LEVEL.quorum, [['k', 'v']], 0, 1), 32],
     [(out) => writeFrame(out, { ...header, opcode: Opcode.set }, body), 33],
   ];
-  for (const [features, deadlines, code] of [
-    [FEATURES_KNOWN, [0, EXPIRES_AT_MS_MAX + 1], 'bad-request'],
-    [OLDER, [EXPIRES_AT_MS_MAX], 'not-supported'],
-  ] as const) {
-    const world = new SimWorld(5);
-    const cluster = new SimCluster(world, { nodes: 1, features: new Map([['n1', features]]) });
-    cluster.start();
-    cluster.awaitReady();
-    const client = new BareClient(world.createPorts('client'), { host: 'n1', port: SIM_PORT });
-    world.runUntil(() => client.ready, world.nowMs + 5000);
-    for (const [write, at] of frames) {
-      for (const deadlineMs of deadlines) {
-        const out = new OutgoingBuffer();
-        write(out);
-        writeCounter(out.view, at, deadlineMs);
-        const replies: BareReply[] = [];
-        client.expectRaw(header.correlation, (reply) => replies.push(reply));
-        client.sendRaw(out.bytes.slice(0, out.end));
-        world.runUntil(() => replies.length > 0, world.nowMs + 5000);
-        t.like(replies[0].error, { code, outcome: 'not-applied' });
-      }
+  const world = new SimWorld(5);
+  const cluster = new SimCluster(world, { nodes: 1 });
+  cluster.start();
+  cluster.awaitReady();
+  const client = new BareClient(world.createPorts('client'), { host: 'n1', port: SIM_PORT });
+  world.runUntil(() => client.ready, world.nowMs + 5000);
+  for (const [write, at] of frames) {
+    for (const deadlineMs of [0, EXPIRES_AT_MS_MAX + 1]) {
+      const out = new OutgoingBuffer();
+      write(out);
+      writeCounter(out.view, at, deadlineMs);
+      const replies: BareReply[] = [];
+      client.expectRaw(header.correlation, (reply) => replies.push(reply));
+      client.sendRaw(out.bytes.slice(0, out.end));
+      world.runUntil(() => replies.length > 0, world.nowMs + 5000);
+      t.like(replies[0].error, { code: 'bad-request', outcome: 'not-applied' });
     }
   }
 });

@@ -1,5 +1,4 @@
-import { FEATURES_KNOWN } from '@memdb/protocol';
-import { FORMAT_SETTING, featuresOfFormat, formatOfFeatures } from '@memdb/protocol/internal';
+import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import test from 'ava';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
@@ -21,14 +20,4 @@ test('replica sets take their format version from the cluster configuration', (t
   t.is(sets.format, FORMAT_OLDEST);
   sets.update(withSetting(first, FORMAT_SETTING, String(FORMAT_HIGHEST)));
   t.is(sets.format, FORMAT_HIGHEST);
-});
-
-test('the features that two nodes negotiate correspond to the lower of their format versions', (t) => {
-  t.is(formatOfFeatures(FEATURES_KNOWN), 1);
-  t.is(formatOfFeatures(featuresOfFormat(FORMAT_HIGHEST)), FORMAT_HIGHEST);
-  for (let one = 1; one <= 9; one++) {
-    for (let other = 1; other <= 9; other++) {
-      t.is(formatOfFeatures(featuresOfFormat(one) & featuresOfFormat(other)), Math.min(one, other));
-    }
-  }
 });

@@ -10,6 +10,7 @@ import {
   Role,
   writeErrorReply,
 } from '@memdb/protocol';
+import { commonFormatOf } from '@memdb/protocol/internal';
 import test from 'ava';
 import { viewOf, written } from '../harness/support/protocol-frames.js';
 import {
@@ -208,6 +209,24 @@ test('the handshake agrees on the feature bits that both sides offer, even on un
   t.like(server, { kind: 'done', result: { features: 0x8000_0001 } });
   t.like(converse(clientHandshake({ features: 0xfffffffe }), serverHandshake()).client, {
     result: { features: FEATURES_KNOWN & ~1 },
+  });
+});
+
+test('two nodes agree on the lower of their formats, also above 9, and with a release that reads only feature bits', (t) => {
+  const formatsOf = (dialer: object, listener: object) =>
+    Object.values(
+      converse(
+        clientHandshake({ role: Role.node, keyId: 'node', secret: nodeSecret, ...dialer }),
+        serverHandshake(listener),
+      ),
+    ).flatMap((step) => (step?.kind === 'done' ? [commonFormatOf(step.result)] : []));
+  for (const one of [8, 9, 10, 200])
+    for (const other of [8, 9, 10, 11])
+      t.deepEqual(formatsOf({ format: one }, { format: other }), Array(2).fill(Math.min(one, other)));
+  const released = { features: FEATURES_KNOWN | 0x7f00_0000 };
+  t.deepEqual([formatsOf(released, { format: 10 }), formatsOf({ format: 10 }, released)].flat(), [8, 8, 8, 8]);
+  t.like(converse(clientHandshake({ versions: { min: 1, max: 2 } }), serverHandshake({ format: 9 })).client, {
+    result: { version: 1 },
   });
 });
 

@@ -1,12 +1,4 @@
-import {
-  clientOperationId,
-  FEATURES_KNOWN,
-  Feature,
-  Namespace,
-  Opcode,
-  SerialContent,
-  type SerialState,
-} from '@memdb/protocol';
+import { clientOperationId, Namespace, Opcode, SerialContent, type SerialState } from '@memdb/protocol';
 import test from 'ava';
 import { isFirmState } from '../../src/model/acceptor-rules.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
@@ -16,57 +8,47 @@ import { SimReconfiguration } from '../harness/simulator/world/sim-reconfigurati
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-const RELEASES = { 'this release': FEATURES_KNOWN, 'an older release': FEATURES_KNOWN & ~Feature.promises };
+test('a proposal accepted by one node does not overwrite a write acknowledged by new replicas', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
+  cluster.start(['n4']);
+  const [session, change] = [new SimSession(cluster), new SimReconfiguration(cluster)];
+  const key = keyWithReplicas(cluster, ([first]) => first === 'n3');
+  const client = session.to('n3');
 
-for (const [release, features] of Object.entries(RELEASES)) {
-  test(`a proposal accepted by one node does not overwrite a write acknowledged by new replicas (source node: ${release})`, (t) => {
-    const world = new SimWorld(1);
-    const formats = new Map(features === FEATURES_KNOWN ? [] : [['n1', 1]]);
-    const cluster = new SimCluster(world, {
-      nodes: 4,
-      initialMembers: 3,
-      features: new Map([['n1', features]]),
-      formats,
-    });
-    const initialMembers = ['n1', 'n2', 'n3'];
-    cluster.start(initialMembers);
-    cluster.awaitReady(initialMembers);
-    for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
-    cluster.start(['n4']);
-    const [session, change] = [new SimSession(cluster), new SimReconfiguration(cluster)];
-    const key = keyWithReplicas(cluster, ([first]) => first === 'n3');
-    const client = session.to('n3');
+  // n3 has the promise of n1 alone, stores its own Accept, and restarts before n1 has that.
+  for (const name of ['n2', 'n4']) world.cut('n3', name);
+  const request = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, isRepeated: false, expected: undefined };
+  const id = clientOperationId(++client.counter, 1, 2);
+  client.serial(Opcode.cas, { ...request, id, value: Buffer.from('lone') }, () => {});
+  t.true(world.runUntil(() => isFirmState(stateAt(cluster, 'n3', key)), world.nowMs + 2000));
+  world.cut('n3', 'n1');
+  world.run(world.nowMs + 100);
+  cluster.crash('n3');
+  for (const name of ['n1', 'n2']) world.reset('n3', name);
+  cluster.start(['n3']);
 
-    // n3 has the promise of n1 alone, stores its own Accept, and restarts before n1 has that.
-    for (const name of ['n2', 'n4']) world.cut('n3', name);
-    const request = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, isRepeated: false, expected: undefined };
-    const id = clientOperationId(++client.counter, 1, 2);
-    client.serial(Opcode.cas, { ...request, id, value: Buffer.from('lone') }, () => {});
-    t.true(world.runUntil(() => isFirmState(stateAt(cluster, 'n3', key)), world.nowMs + 2000));
-    world.cut('n3', 'n1');
-    world.run(world.nowMs + 100);
-    cluster.crash('n3');
-    for (const name of ['n1', 'n2']) world.reset('n3', name);
-    cluster.start(['n3']);
+  // n4 replaces n1, the only other replica that has promised.
+  change.begin('n1', [change.joinOf('n4'), change.leaveOf('n1')], ['n1', 'n2', 'n4']);
+  change.awaitComplete(['n2', 'n4']);
+  t.deepEqual(stateAt(cluster, 'n4', key).promised, stateAt(cluster, 'n3', key).accepted);
+  world.heal('n3', 'n1');
+  world.runUntil(() => cluster.node('n3').topology?.pending !== undefined, world.nowMs + 20_000);
+  change.awaitComplete(['n2', 'n3', 'n4']);
+  change.commit('n1', ['n1', 'n2', 'n4']);
 
-    // n4 replaces n1, the only other replica that has promised.
-    change.begin('n1', [change.joinOf('n4'), change.leaveOf('n1')], ['n1', 'n2', 'n4']);
-    change.awaitComplete(['n2', 'n4']);
-    t.deepEqual(stateAt(cluster, 'n4', key).promised, stateAt(cluster, 'n3', key).accepted);
-    world.heal('n3', 'n1');
-    world.runUntil(() => cluster.node('n3').topology?.pending !== undefined, world.nowMs + 20_000);
-    change.awaitComplete(['n2', 'n3', 'n4']);
-    change.commit('n1', ['n1', 'n2', 'n4']);
-
-    // The first write makes n2 extend its lease.
-    session.set('n2', 'other', '');
-    world.run(world.nowMs + 100);
-    t.is(session.set('n2', key.key, 'acknowledged').error, undefined);
-    world.heal();
-    world.run(world.nowMs + 10_000);
-    t.is(session.get('n4', key.key).value, 'acknowledged');
-  });
-}
+  // The first write makes n2 extend its lease.
+  session.set('n2', 'other', '');
+  world.run(world.nowMs + 100);
+  t.is(session.set('n2', key.key, 'acknowledged').error, undefined);
+  world.heal();
+  world.run(world.nowMs + 10_000);
+  t.is(session.get('n4', key.key).value, 'acknowledged');
+});
 
 test('a proposal accepted by two of five replicas does not count as chosen once the replication factor is three', (t) => {
   const world = new SimWorld(1);

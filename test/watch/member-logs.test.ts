@@ -1,4 +1,4 @@
-import { Feature, LOG_NAMES_HEAD_BYTES, viewOf } from '@memdb/protocol';
+import { LOG_NAMES_HEAD_BYTES, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import { MemberLogs } from '../../src/watch/member-logs.js';
 
@@ -11,7 +11,7 @@ function logsOfPeers() {
   const links: { number: number; isUp: boolean }[] = [];
   for (const number of MEMBERS) {
     const ask = (...parameters: unknown[]) => asked.set(number, parameters.at(-1)).size > 0;
-    const link = { number, isUp: true, features: Feature.watch, heardMs: 0, requests: { ask } };
+    const link = { number, isUp: true, heardMs: 0, requests: { ask } };
     links[number] = link;
   }
   const logs = new MemberLogs({

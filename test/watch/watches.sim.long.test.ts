@@ -1,9 +1,8 @@
 import { type Client, createClient, type KeyWatch, type MemDbError, type WatchEvent } from '@memdb/client';
-import { FEATURES_KNOWN, Feature, textBytes } from '@memdb/protocol';
+import { textBytes } from '@memdb/protocol';
 import test from 'ava';
 import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { WATCH_LIMITS } from '../../src/model/limits.js';
-import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -100,18 +99,6 @@ test('a written collection is a put with its type for a watch that asks for coll
   const expired = await next();
   t.like(expired, { kind: 'delete', key: 'hash', collection: undefined });
   t.truthy(expired?.expiresAt);
-});
-
-test('a connection without the feature collections is sent a collection as a deletion, and as a state without its type', async (t) => {
-  const features = new Map([['n1', FEATURES_KNOWN & ~Feature.collections]]);
-  const { db, settle, world } = running(22, { nodes: 1, redis: true, features });
-  const redis = new RedisConnection(world.createPorts('redis'), 'n1');
-  const watch = db.watch({ collections: true, from: 'now' });
-  await settle(watch.next());
-  const commands = [['MULTI'], ['HSET', 'hash', 'field', '1'], ['EXPIRE', 'hash', '100'], ['EXEC']];
-  await settle(new Promise((resolve) => redis.send(commands, (at) => at === 3 && resolve(at))));
-  t.like((await settle(watch.next())).value, { kind: 'delete', key: 'hash', collection: undefined });
-  t.like(await settle(db.explain('hash')), { collection: undefined, isSerial: true });
 });
 
 test('a watch from now lists no existing keys, and counters are reported as numbers', async (t) => {
@@ -335,16 +322,10 @@ test('a watch ends at once when its loop exits, its signal aborts or its client 
 });
 
 test('an invalid watch is refused with advice, and the connection stays usable', async (t) => {
-  const features = new Map([['n3', FEATURES_KNOWN & ~Feature.watch]]);
-  const { db, settle, connect, cluster } = running(15, { features });
+  const { db, settle, connect } = running(15);
   const failureOf = (watch: KeyWatch): Promise<MemDbError> => settle(watch.next().then(undefined, (error) => error));
   t.throws(() => db.watch({ from: 'not a token' }), { code: 'bad-request', message: /token of an event/ });
   t.throws(() => db.watch({ form: 'now' } as never), { message: /did you mean from/ });
-  for (const prefix of ['a', 'b', 'c', 'd']) t.is((await failureOf(db.watch({ prefix }))).code, 'not-supported');
-  features.clear();
-  cluster.shutDown('n3');
-  cluster.start(['n3']);
-  cluster.awaitReady();
   const [{ token }] = await settle(untilSynced(db.watch({ from: 'now' })));
   const lost = db.stats.connectionsLost;
   t.like(await failureOf(db.watch({ from: token.slice(0, -4) })), { code: 'bad-request' });

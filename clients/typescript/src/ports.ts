@@ -7,7 +7,7 @@
 export interface Clock {
   /** Milliseconds, fractional, from an arbitrary origin; never goes back. */
   monotonicMs(): number;
-  /** The wall-clock time in Unix milliseconds. Needed only to convert `expiresAt` to a time to live for old nodes. */
+  /** The wall-clock time in Unix milliseconds. */
   wallMs?(): number;
 }
 

@@ -17,6 +17,7 @@ import {
   writeCounter,
   writeFrameHeader,
 } from '@memdb/protocol';
+import { commonFormatOf } from '@memdb/protocol/internal';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import { PEER_OUTPUT_QUEUE_BYTES_MAX, PEER_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { formatAddress } from '../../ports/address.js';
@@ -147,9 +148,9 @@ export class PeerLink implements ConnectionHandler {
     return this.#state.kind === 'up';
   }
 
-  /** Bit mask of the protocol features that both sides support; 0 while the link is down. */
-  get features(): number {
-    return this.#state.kind === 'up' ? this.#state.peer.features : 0;
+  /** The highest cluster format that both nodes offer; 0 while the link is down. */
+  get format(): number {
+    return this.#state.kind === 'up' ? commonFormatOf(this.#state.peer) : 0;
   }
 
   /** Orders the peers as sources of bulk data: 0 in this node's zone, 1 in a near one, and otherwise the round-trip time. */

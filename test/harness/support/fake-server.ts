@@ -2,8 +2,8 @@ import {
   type BatchItem,
   type ErrorCodeName,
   encodeTopology,
-  FEATURES_KNOWN,
   Flag,
+  FORMAT_OLDEST,
   FRAME_HEADER_BYTES,
   FrameReader,
   flushTo,
@@ -23,6 +23,7 @@ import {
   ServerHandshake,
   setRequestTtlMs,
   setRequestValueStart,
+  termsBytes,
   type WireTopology,
   writeErrorReply,
   writeGoodbye,
@@ -67,7 +68,7 @@ export interface FakeRequest {
   readonly value: Uint8Array;
   /** The time to live of a set or setMany; 0: none. */
   readonly ttlMs: number;
-  /** A copy of all that follows the header. */
+  /** A copy of all that follows the header, without the terms. */
   readonly body: Uint8Array;
   /** The entries of a batch request. */
   readonly entries: readonly { readonly key: string; readonly value: Uint8Array }[];
@@ -83,7 +84,7 @@ export class FakeCluster {
   readonly values: Map<string, Uint8Array> = new Map();
   readonly written: string[] = [];
   epoch = 1;
-  format = 1;
+  format: number = FORMAT_OLDEST;
   replicas: number;
   partitions = 16;
   counter = 1000;
@@ -115,7 +116,7 @@ export class FakeCluster {
     }));
     const { epoch, clusterId, hashSeed } = this;
     const highestNumber = Math.max(0, ...nodes.map(({ number }) => number));
-    const settings = this.format === 1 ? [] : [{ name: 'format', value: `${this.format}` }];
+    const settings = [{ name: 'format', value: `${this.format}` }];
     return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, highestNumber, ...SETTLED, settings };
   }
 
@@ -141,8 +142,6 @@ export class FakeServer {
   /** Accepts connections and never sends anything. */
   isMute = false;
   connectionsTaken = 0;
-  /** The feature bits that it announces. */
-  features: number = FEATURES_KNOWN;
   readonly ports: FakePorts;
 
   constructor(cluster: FakeCluster, number: number, ports: FakePorts, address: Address) {
@@ -234,7 +233,6 @@ export class FakeSession implements ConnectionHandler {
       identity: parseUuid(server.uuid),
       clusterId: server.cluster.clusterId,
       nodeNumber: server.number,
-      features: server.features,
       random: (bytes) => server.ports.random.fill(bytes),
     });
   }
@@ -340,7 +338,7 @@ export class FakeSession implements ConnectionHandler {
     const opcode = frameOpcode(view, frame);
     const correlation = frameCorrelation(view, frame);
     const plain = opcode === Opcode.topology || opcode === Opcode.ping;
-    const request = this.#read(opcode, bytes, view, frame, end);
+    const request = this.#read(opcode, bytes, view, frame, end - termsBytes(view, frame));
     if (this.server.script(request) === 'handled') return;
     if (plain) {
       const body = opcode === Opcode.topology ? encodeTopology(cluster.topology()) : undefined;

@@ -8,7 +8,6 @@ export interface Case {
   /** Its length differs between operations, to cover the different code paths of the hash function. */
   readonly key: string;
   readonly nodes: number;
-  readonly isOld: boolean;
   readonly faults: readonly string[];
   readonly result: string;
   readonly requests: readonly string[];
@@ -27,14 +26,13 @@ export function readCases(): Case[] {
 function caseOf(line: string): Case {
   const columns = line.split('|').map((column) => column.split(' ').filter((word) => word !== ''));
   if (columns.length !== 5) throw new Error(`a case has five columns: ${line}`);
-  const [[operation, , within], [nodes, age], faults, result, requests] = columns;
+  const [[operation, , within], [nodes], faults, result, requests] = columns;
   return {
     line: line.replace(/ +/g, ' '),
     operation,
     timeoutMs: within === undefined ? LONG_TIMEOUT_MS : Number(within),
     key: `${operation}/ü`,
     nodes: Number(nodes),
-    isOld: age === 'old',
     faults,
     result: result.join(' '),
     requests,

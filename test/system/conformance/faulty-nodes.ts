@@ -18,8 +18,6 @@ import type { FakeCluster, FakeRequest } from '../../harness/support/fake-server
 import { serve } from './answers.js';
 import type { Case } from './cases.js';
 
-const FEATURES_OF_FIRST_RELEASE = 511;
-
 /** Injects the faults of one case into its requests, and records the requests in the notation of cases.txt. */
 export class FaultyNodes {
   readonly requests: string[] = [];
@@ -38,7 +36,6 @@ export class FaultyNodes {
     cluster.values.set(Buffer.from(one.key).toString('latin1'), Buffer.from('old'));
     this.firstRequest = new Promise((resolve) => {
       for (const server of cluster.servers) {
-        if (one.isOld) server.features = FEATURES_OF_FIRST_RELEASE;
         server.script = (request) => {
           if (request.opcode === Opcode.topology || request.opcode === Opcode.ping) return undefined;
           this.#onRequest(request);
@@ -50,15 +47,13 @@ export class FaultyNodes {
   }
 
   #onRequest(request: FakeRequest): void {
-    const { faults, isOld } = this.#case;
+    const { faults } = this.#case;
     const last = faults.at(-1);
     const fault = faults[this.requests.length] ?? (last?.endsWith('*') === true ? last : undefined);
     this.requests.push(this.#nameOf(request));
     this.#deferredFault?.();
     this.#deferredFault = undefined;
-    const asksExpiry = request.opcode === Opcode.quorumGet && (request.body[1] & RequestOption.deadline) !== 0;
-    if (isOld && asksExpiry) request.session.sendError(request, 'not-supported');
-    else if (fault === undefined) serve(request);
+    if (fault === undefined) serve(request);
     else this.#injectFault(request, fault.replace(/\*$/, ''));
   }
 

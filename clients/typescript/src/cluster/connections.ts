@@ -1,4 +1,12 @@
-import { formatSeed, formatUuid, type MemDbError, parseSeed, type WireTopology } from '@memdb/protocol';
+import {
+  FORMAT_OLDEST,
+  formatOf,
+  formatSeed,
+  formatUuid,
+  MemDbError,
+  parseSeed,
+  type WireTopology,
+} from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
 import type { Link, LinkContext, LinkOwner } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -269,10 +277,14 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     return [...this.#dialers.values()].flat();
   }
 
-  /** Applies a received topology, unless it comes from another cluster whose node took over one of our addresses. */
+  /** Applies a received topology, unless its format is too old, or it comes from another cluster whose node took over one of our addresses. */
   #onTopology(topology: WireTopology, link: Link): void {
     const { clusterId } = this.#context.credentials;
-    if (clusterId === undefined) {
+    if (formatOf(topology) < FORMAT_OLDEST) {
+      this.#request.lastError = olderClusterError(topology, link);
+      link.drain();
+      this.onAllRefused(this.#request.lastError);
+    } else if (clusterId === undefined) {
       this.#check ??= new ContactCheck(this.#context, link, topology, this.#contacts, (verdict) =>
         this.#onContactVerdict(verdict, topology),
       );
@@ -404,4 +416,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #emitNodeEvent(node: NodeEntry, state: 'up' | 'down', error: MemDbError | undefined): void {
     this.#events.emit('node', { node: node.number, address: formatSeed(node.address), state, error });
   }
+}
+
+function olderClusterError(topology: WireTopology, { address }: Link): MemDbError {
+  const message = `The cluster at ${formatSeed(address)} has format ${formatOf(topology)}, and this client needs format ${FORMAT_OLDEST} or higher. Upgrade all nodes, and leave cluster.format at "auto"; until then use the client of their release.`;
+  return new MemDbError('unsupported-version', message);
 }

@@ -104,11 +104,3 @@ export function checkedReply(reply: RespValue | undefined): RespValue {
   if (error !== undefined) throw error;
   return reply;
 }
-
-/** Throws MemDbError if the cluster is too old for a command: an older proposer does not know it, and a newer one waits for the format. */
-export function checkedSupport(reply: RespValue | undefined, subject: string, format: number): RespValue | undefined {
-  const text = typeof reply === 'object' && reply !== null && 'error' in reply ? reply.error : '';
-  if (!/^ERR (unknown command|\S+ needs cluster format)/.test(text)) return reply;
-  const message = `${subject} need cluster format ${format}: upgrade all nodes (memdb nodes), and leave cluster.format at "auto".`;
-  throw new MemDbError('not-supported', message, { cause: new Error(text) });
-}

@@ -2,7 +2,7 @@ import { byteText, textBytes } from '@memdb/protocol';
 import type { ListNames } from './entries.js';
 import { FIRST_CURSOR, namesPage, type QueryNames } from './names-page.js';
 
-/** A database's cursors in this range ascend. Those of a database of an old format lie outside it. */
+/** A database's cursors in this range ascend. Those of a database that is still a tree lie outside it. */
 const [ASCENDING_FROM, ASCENDING_TO] = [2 ** 48, 2 ** 49];
 /** A page that has grown to more than this many is listed anew. */
 const REREAD_PAGES_MAX = 16;

@@ -70,8 +70,6 @@ export interface SimClusterOptions {
   readonly handshakeMs?: number;
   /** By node: protocol versions to offer instead of the current ones. */
   readonly protocolVersions?: Readonly<Record<string, { readonly min: number; readonly max: number }>>;
-  /** By node: the feature bits of an older release. Looked up at each start. */
-  readonly features?: ReadonlyMap<string, number>;
   /** By node: its `cluster.format`; default: the highest. Looked up at each start. */
   readonly formats?: ReadonlyMap<string, number>;
   /** The server and process number of a node; default: each node is its own server. Called at each start. */
@@ -192,7 +190,6 @@ export class SimCluster {
       };
       const { durability } = this;
       const versions = this.#options.protocolVersions?.[name];
-      const features = this.#options.features?.get(name);
       let hasExited = false;
       const node: Node = createNode({
         ...ports,
@@ -211,7 +208,6 @@ export class SimCluster {
           ports.compute(this.#options.handshakeMs ?? 0);
         }),
         ...(versions === undefined ? {} : { protocolVersions: versions }),
-        ...(features === undefined ? {} : { features }),
         onFatal: (error) => {
           if (isBug(error) && this.#options.isExpectedEnd?.(error, name) !== true) this.#failRunWith(error);
           this.#end(name, error);

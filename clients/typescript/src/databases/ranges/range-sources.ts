@@ -1,6 +1,6 @@
 import { decodeRangePage, encodeRangeRequest, Opcode, ProtocolError, RANGE_COMMAND, viewOf } from '@memdb/protocol';
 import type { Calls } from '../../calls/calls.js';
-import { checkedReply, checkedSupport } from '../../collections/replies.js';
+import { checkedReply } from '../../collections/replies.js';
 import { nodeRequest } from '../../request/prepared-request.js';
 import { isBytes } from '../../request/text.js';
 import type { RootKey } from '../root-key.js';
@@ -27,7 +27,7 @@ export function atomicRanges(number: number, root: RootKey): RangeSource {
       const query = root.createSeries(options);
       return async (request) => {
         const { replies } = await query([RANGE_COMMAND, encodeRangeRequest({ ...request, database: 0 })]);
-        const page = checkedReply(checkedSupport(replies[0], 'Ranges', 7));
+        const page = checkedReply(replies[0]);
         if (!isBytes(page)) throw new ProtocolError('bad-request', 0, 'the reply to a range is no page');
         return decodeRangePage(page, viewOf(page), 0, page.length);
       };
