@@ -2,14 +2,18 @@ import { Buffer } from 'node:buffer';
 import { TextDecoder, TextEncoder } from 'node:util';
 import { byteText, textBytes, viewOf } from './bytes.js';
 import { type CommandWords, encodeCommands } from './commands.js';
-import { ProtocolError } from './errors.js';
+import { MemDbError, ProtocolError } from './errors.js';
 import { keyHash } from './key-hash.js';
+import { Flag, Opcode } from './opcodes.js';
 
 // The value of a lock's key, and the script that edits it (docs/design/transactions-and-locks.md#locks).
 
 /** Whoever outwaits a lease adds a fifth, so its clock may run that much faster than the holder's. */
 export const LOCK_MARGIN = 1.2;
 export const LOCK_LEASE_MS_MIN = 100;
+/** The message of the error `wrong-type` for a write to a key that holds a lock. */
+export const KEY_HOLDS_LOCK =
+  'the key holds a lock, which only its holder, its lease or memdb lock --break ends; give locks and data different names';
 const HOLDER_BYTES = 21;
 /** So many fit into a frame at the smallest limits of a node. */
 const WAITERS_MAX = 1024;
@@ -89,18 +93,29 @@ const EDIT_HEAD: Buffer = Buffer.from(
 
 const EDITS_LAST_BYTE: number = ']'.charCodeAt(0);
 
-/** The edits of the `lockEditCommand` that ends these encoded commands, if one does. Hot path. */
-export function decodeLockEdits(bytes: Uint8Array, view: DataView, start: number, end: number): LockEdit[] | undefined {
+/** Where the key of the `lockEditCommand` that ends these encoded commands begins; -1 if none does. Hot path. */
+function keyOfEdit(bytes: Uint8Array, view: DataView, start: number, end: number): number {
   const lastAt = end - EDIT_HEAD.length - 8;
-  if (start >= lastAt || bytes[end - 1] !== EDITS_LAST_BYTE) return undefined;
+  if (start >= lastAt || bytes[end - 1] !== EDITS_LAST_BYTE) return -1;
   let at = start + 1;
   if (!isEditAt(bytes, at)) {
     // A node puts one command before it, with the rights of a restricted client.
     let words = view.getUint32(at, true);
     for (at += 4; words > 0 && at <= lastAt; words--) at += 4 + view.getUint32(at, true);
-    if (at > lastAt || !isEditAt(bytes, at)) return undefined;
+    if (at > lastAt || !isEditAt(bytes, at)) return -1;
   }
-  const keyAt = at + EDIT_HEAD.length;
+  return at + EDIT_HEAD.length;
+}
+
+/** Whether a `lockEditCommand` ends these encoded commands. Hot path. */
+export function isLockEdit(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  return keyOfEdit(bytes, view, start, end) !== -1;
+}
+
+/** The edits of the `lockEditCommand` that ends these encoded commands, if one does. Hot path. */
+export function decodeLockEdits(bytes: Uint8Array, view: DataView, start: number, end: number): LockEdit[] | undefined {
+  const keyAt = keyOfEdit(bytes, view, start, end);
+  if (keyAt === -1) return undefined;
   try {
     const edits: LockEdit[] = JSON.parse(DECODER.decode(bytes.subarray(keyAt + 8 + view.getUint32(keyAt, true), end)));
     return edits.filter(({ ticket }) => isTicketId(ticket.holder));
@@ -131,6 +146,21 @@ export function decodeLockLine(value: Uint8Array): LockTicket[] | undefined {
 
 function isTicket({ holder, nonce, leaseMs }: Partial<LockTicket>): boolean {
   return typeof holder === 'string' && typeof nonce === 'string' && typeof leaseMs === 'number';
+}
+
+/** Whether these tickets are the lock of this key, and not a program's copy of another lock. */
+export function isLineOfKey(tickets: readonly LockTicket[], key: Uint8Array): boolean {
+  const own = lockTag(key);
+  return tickets.some(({ holder, tag = own }) => tag === own && isTicketId(holder));
+}
+
+/** Whether a reply that is no error says that a `delete` has left a lock alone. Hot path. */
+export function isRefusedDeletion(opcode: number, flags: number): boolean {
+  return opcode === Opcode.delete && (flags & Flag.absent) !== 0;
+}
+
+export function keyHoldsLockError(): MemDbError {
+  return new MemDbError('wrong-type', KEY_HOLDS_LOCK, { outcome: 'not-applied' });
 }
 
 export function lockTag(key: Uint8Array): number {

@@ -28,6 +28,7 @@ import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
 import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
 import { CLOSED_AFTER_ATTEMPT, ClosedDatabases } from './closed-databases.js';
+import { LockAllowance } from './lock-allowance.js';
 import { RepeatedRefusals } from './repeated-refusals.js';
 
 export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
@@ -36,11 +37,11 @@ export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
 }
 
 /**
- * What a write may do to its application. `value` may grow a key. `no-value` may at most leave a tombstone, or is a command,
- * whose growth its proposer judges. `repeat` may have been applied already, and must reach the key to find out. A plain
+ * What a write may do to its application. `value` may grow a key. `no-value` may at most leave a tombstone. `evaluated` leaves
+ * nothing on an absent key unless it stores a value, and that its proposer judges. `repeat` may have been applied already, and must reach the key to find out. A plain
  * `subtraction` may give a part of a quota back.
  */
-export type WriteKind = 'value' | 'no-value' | 'repeat' | 'add' | 'subtraction' | 'serial-add';
+export type WriteKind = 'value' | 'no-value' | 'evaluated' | 'repeat' | 'add' | 'subtraction' | 'serial-add';
 
 /** The databases that evict take this share of what the rest of their application leaves, so that plain writes find room. */
 const EVICTING_SHARE = 0.9;
@@ -75,6 +76,7 @@ export class ApplicationLimits {
   #byName: ReadonlyMap<string, ApplicationTally> = new Map();
   /** By application: those of its databases that evict, by its own numbers. */
   readonly #evicting: Map<ApplicationTally, readonly number[]> = new Map();
+  readonly #lockAllowances: Map<ApplicationTally, LockAllowance> = new Map();
   #isUneven = false;
 
   constructor(options: ApplicationLimitsOptions) {
@@ -210,6 +212,7 @@ export class ApplicationLimits {
     if (closed !== undefined) return closed;
     const tally = this.#options.store.applications.ownerOf(isCounter, view, start, length);
     if (tally === undefined) return undefined;
+    if (kind === 'evaluated') return undefined;
     if (kind === 'no-value') return this.#refusalOfTombstone(tally, hash, view, start, length);
     const refusal = this.#refusalOfGrowth(tally, isLimited);
     if (refusal !== APPLICATION_FULL) return refusal;
@@ -221,6 +224,15 @@ export class ApplicationLimits {
   mayGrow({ view, start, length }: Span): boolean {
     const tally = this.#options.store.applications.ownerOf(false, view, start, length);
     return tally === undefined || this.#refusalOfGrowth(tally, true) === undefined;
+  }
+
+  /** Whether a new lock whose line has so many bytes may pass the limit of its application. */
+  grantsLock(key: Span, hash: number, bytes: number): boolean {
+    const tally = this.#options.store.applications.ownerOf(false, key.view, key.start, key.length);
+    if (tally === undefined || tally.application.removal !== Removal.none) return false;
+    const allowance = this.#lockAllowances.get(tally) ?? new LockAllowance();
+    this.#lockAllowances.set(tally, allowance);
+    return allowance.take(key, hash, bytes);
   }
 
   /** What to tell the caller of a command that may not. */
@@ -285,6 +297,11 @@ export class ApplicationLimits {
     if (!this.#usage.tick(nowMs)) return;
     this.#chooseRelief();
     for (const tally of this.#byName.values()) this.#logNearness(tally);
+    for (const [tally, allowance] of this.#lockAllowances) {
+      if (this.#byName.get(tally.application.name) === tally && this.bytesLeftTo(tally) <= 0)
+        allowance.review(this.#options.store);
+      else this.#lockAllowances.delete(tally);
+    }
   }
 
   /** A quick purge shortens what the neighbours' watches and retries can rely on. So it needs more than a full application. */

@@ -60,7 +60,7 @@ function requiresStringValue({ condition, effect, returns }: Change): boolean {
   return compares || effect > Effect.put || returns !== Returns.nothing;
 }
 
-function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
+export function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
   switch (change.condition) {
     case Condition.absent:
       return !hasValue;

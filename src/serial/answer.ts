@@ -3,6 +3,7 @@ import {
   COMMANDS_REPLY_FIXED_BYTES,
   encodeResolveReply,
   Flag,
+  KEY_HOLDS_LOCK,
   Opcode,
   SERIAL_ADD_REPLY_BYTES,
   STAMP_BYTES,
@@ -16,7 +17,7 @@ import { COUNTER_OVERFLOW_ERROR, tooManyTimesError, windowPassedError } from '..
 import { answerCounterRead } from '../counters/read-reply.js';
 import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
 import { type LongReplies, partBytesFor } from '../requests/long-replies.js';
-import { type Replies, type ReplyTarget, WRONG_TYPE, withOutcome } from '../requests/replies.js';
+import { type Replies, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from '../requests/replies.js';
 import {
   AHEAD_OF_EARLIER_WRITE_ERROR,
   APPLIED_BUT_RESULT_LOST_ERROR,
@@ -42,6 +43,7 @@ const ERROR_BY_RESULT_KIND = {
   'too-long': VALUE_TOO_LONG,
   'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
   'wrong-type': WRONG_TYPE,
+  locked: refusal('wrong-type', KEY_HOLDS_LOCK),
   'database-full': DATABASE_FULL,
   'too-many-keys': MAX_ENTRIES_REACHED,
   'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
@@ -70,6 +72,9 @@ export function writeOperationReply(
   const { kind, counter, node } = result;
   if (kind === 'window-passed')
     replies.error(target, opcode, correlation, windowPassedError(operation.change.expiresAtMs));
+  // A client that does not know this flag goes on with the other keys of a range.
+  else if (kind === 'locked' && opcode === Opcode.delete)
+    replies.stamp(target, opcode, Flag.absent, correlation, counter, node);
   else if (kind !== 'applied' && kind !== 'unmet') {
     const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
     const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];

@@ -7,6 +7,7 @@ import { Span } from '../model/span.js';
  *
  * - `applied`: it wrote a version, or read one.
  * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `window-passed`, `wrong-type`: it was evaluated, and had no effect.
+ * - `locked`: it would have replaced or deleted a held lock.
  * - `too-many-keys`, `memory-full`, `database-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
@@ -24,6 +25,7 @@ export type ResultKind =
   | 'too-many-times'
   | 'window-passed'
   | 'wrong-type'
+  | 'locked'
   | 'too-many-keys'
   | 'database-full'
   | 'memory-full'

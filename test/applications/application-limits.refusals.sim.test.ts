@@ -1,6 +1,6 @@
 import type { MemDbError } from '@memdb/client';
 import { staged } from '../client/support/staged.js';
-import { createApplication, isRefused, operatorOf } from '../provisioning/staged-applications.js';
+import { createApplication, isRefused, operatorOf, usedAt } from '../provisioning/staged-applications.js';
 
 const VALUE = 'x'.repeat(20_000);
 const PATIENT = { timeoutMs: 10_000 };
@@ -45,6 +45,47 @@ staged('a write to a full application is repeated while purges will make room', 
   await Promise.all(Array.from({ length: 8 }, (_, at) => db.delete(`${at}`.padEnd(900, 'k'))));
   await db.set('last', 'x'.repeat(30_000));
   await t.notThrowsAsync(db.set('more', 'v', PATIENT));
+});
+
+staged(
+  'a full application grants locks within an allowance, also while a node is dead',
+  { nodes: 3 },
+  async (t, stage) => {
+    const db = await createApplication(stage, 'shop', { memory: '256KiB', databases: 1 });
+    stage.cluster.crash('n3');
+    for (let at = 0; at < 40; at++) await db.delete(`${at}`.padEnd(900, 'k'), PATIENT);
+    await db.setMany(Array.from({ length: 10 }, (_, at) => [`large${at}`, VALUE] as const));
+    await db.set('last', 'x'.repeat(30_000));
+    t.true(await isRefused(db.set('more', 'v')));
+    const lockBriefly = async (name: string): Promise<void> => (await db.lock(name, PATIENT)).release();
+    t.true(await db.claimPeriod('retention', 60_000));
+    for (let run = 0; run < 400; run++) await lockBriefly('lock:retention');
+    const before = usedAt(stage, 'n1', 'shop');
+    let refused = 0;
+    for (let order = 0; order < 700; order++)
+      refused += Number(await isRefused(db.tryLock(`lock:${order}`).then((lock) => lock?.release())));
+    t.true(refused > 0 && refused < 400, `${refused}`);
+    t.true(usedAt(stage, 'n1', 'shop') - before < 2 * 64 * 1024);
+    await t.notThrowsAsync(lockBriefly('lock:retention'));
+    stage.cluster.start(['n3']);
+    await stage.pause(20_000);
+    t.true(await isRefused(db.set('more', 'v')));
+    await t.notThrowsAsync(Promise.all(Array.from({ length: 30 }, (_, at) => lockBriefly(`lock:later:${at}`))));
+  },
+);
+
+staged('calls that find a key absent, and leave it so, take no room', { nodes: 3 }, async (t, stage) => {
+  const db = await createApplication(stage, 'shop', { memory: '256KiB', databases: 1 });
+  stage.cluster.crash('n3');
+  await db.set('session:ada', 'ada', PATIENT);
+  await stage.pause(3000);
+  const before = usedAt(stage, 'n1', 'shop');
+  for (let at = 0; at < 20; at++) {
+    t.false((await db.change(`session:${at}`, { if: 'present', expiry: { ttlMs: 1000 } })).applied);
+    t.false(await db.cas(`stock:${at}`, '1', '0'));
+    t.is(await db.list(`jobs:${at}`).popFirst(), undefined);
+  }
+  t.is(usedAt(stage, 'n1', 'shop'), before);
 });
 
 staged('an operator learns how much more fits', { nodes: 3, memoryBytesMax: 30 * 2 ** 20 }, async (t, stage) => {

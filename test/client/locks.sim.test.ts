@@ -1,4 +1,5 @@
 import type { Client, Lock } from '@memdb/client';
+import { breakLock } from '@memdb/client/tools';
 import test from 'ava';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
@@ -145,16 +146,91 @@ test("in cluster format 5 tryLock takes a dead holder's lock after its lease, wh
     t.true((await msOf(cluster, db.tryLock('dead').then(t.truthy))) > 1200, 'a first try outwaits the lease');
   }));
 
-test('a lock whose key is deleted is lost, and its waiters and tokens go on', (t) =>
+test('a lock that is broken is lost, and its waiters and tokens go on', (t) =>
   withClient({}, async (db, cluster) => {
     const other = await clientOn(cluster, 'other');
     const held = await db.lock('a', LEASE);
     const waiting = other.lock('a');
     await pass(cluster, 50);
-    await db.delete('a');
+    t.like(await breakLock(db, Buffer.from('a'), 'holder'), [{ leaseMs: 1000 }]);
     t.true((await waiting).token > held.token);
     t.false(await held.renew());
-    t.regex(held.signal.reason.message, /deleted, flushed/);
+    t.regex(held.signal.reason.message, /broken by an operator/);
+  }));
+
+test('no write or deletion ends a lock, and a copy of its value is data', (t) =>
+  withClient({ nodes: 4 }, async (db, cluster) => {
+    const other = await clientOn(cluster, 'other');
+    const held = await db.lock('order:1');
+    const line = `${await db.get('order:1')}`;
+    for (const write of [
+      () => other.set('order:1', 'data'),
+      () => other.set('order:1', 'data', { consistency: 'one' }),
+      () => other.delete('order:1'),
+      () => other.delete('order:1', { consistency: 'all' }),
+      () => other.delete('order:1', { consistency: 'serial' }),
+      () => other.deleteMany(['order:1']),
+      () => other.cas('order:1', line, undefined),
+      () => other.change('order:1', { expiry: { ttlMs: 1 } }),
+      () => other.hash('order:1').clear(),
+    ])
+      t.regex(await failureOf(write()), /^wrong-type not-applied.*holds a lock/, `${write}`);
+    t.false(await other.cas('order:1', undefined, 'data'));
+    await other.cas('order:2', undefined, line);
+    t.is(await other.deleteRange({ prefix: 'order:' }), 1);
+    t.deepEqual([await other.tryLock('order:1'), await held.renew()], [undefined, true]);
+    await held.release();
+    await t.notThrowsAsync(other.set('order:1', 'data'));
+  }));
+
+test('a lease runs out while its machine is suspended, and a shorter suspension only brings the renewal forward', (t) =>
+  withClient({}, async (_db, cluster) => {
+    const { world } = cluster;
+    const [laptop] = await clientsOn(cluster, 1);
+    const lock = await laptop.lock('a', LEASE);
+    const isHeldAfter = async (ms: number): Promise<boolean> => {
+      await lock.renew();
+      const wake = world.clock('c0').suspend();
+      world.pause('c0');
+      await pass(cluster, ms);
+      wake();
+      const isHeld = lock.isHeld();
+      world.resume('c0');
+      return isHeld;
+    };
+    t.deepEqual([await isHeldAfter(800), await isHeldAfter(800), await isHeldAfter(1010)], [true, true, false]);
+  }));
+
+test('each period is claimed once, by schedulers whose clocks differ and by timers in any phase', (t) =>
+  withClient({}, async (_db, cluster) => {
+    const { world } = cluster;
+    const clients = await clientsOn(cluster, 3);
+    const PERIOD_MS = 20_000;
+    const claimsOf = async (name: string, phasesMs: number[]): Promise<number[]> => {
+      const claims = [0, 0, 0, 0, 0, 0];
+      const schedule = async (client: Client, at: number): Promise<void> => {
+        await pass(cluster, phasesMs[at]);
+        for (const period of claims.keys()) {
+          const [isClaimed] = await Promise.all([client.claimPeriod(name, PERIOD_MS), pass(cluster, PERIOD_MS)]);
+          claims[period] += Number(isClaimed);
+        }
+      };
+      await Promise.all(clients.map(schedule));
+      return claims;
+    };
+    world.jumpWallClock('c1', -4000);
+    world.jumpWallClock('c2', 3000);
+    const [atOnce, byOwnClock, byTimer] = await Promise.all([
+      claimsOf('at once', [0, 0, 0]),
+      claimsOf('by own clock', [3000, 7000, 0]),
+      claimsOf('by timer', [0, 18_000, 6000]),
+    ]);
+    for (const claims of [atOnce, byOwnClock, byTimer]) t.deepEqual(claims, [1, 1, 1, 1, 1, 1]);
+    await pass(cluster, 3 * PERIOD_MS);
+    t.false(await clients[0].contains('at once:period'));
+    t.regex(await failureOf(clients[0].claimPeriod('hourly', 60)), /periodMs must be a whole number from 1000/);
+    await clients[0].lock('taken:period');
+    t.regex(await failureOf(clients[1].claimPeriod('taken', 1000)), /^wrong-type/);
   }));
 
 test('a lock takes over from the value that the former example has left', (t) =>

@@ -39,7 +39,8 @@ export function withPrefixedRelay(client: Client, keyPrefix: string): Client {
       if (key.equals(target)) return client.relayCommands(given, commands, ...rest);
       // The nodes also check the rights to the key as each command names it.
       const renamed = commands.map((words) => {
-        const at = WITH_SUBCOMMAND.test(byteText(words[0])) ? 2 : 1;
+        const name = byteText(words[0]);
+        const at = name === 'eval' ? 3 : WITH_SUBCOMMAND.test(name) ? 2 : 1;
         return at < words.length && key.equals(words[at]) ? words.with(at, target) : words;
       });
       return client.relayCommands(target, renamed, ...rest);

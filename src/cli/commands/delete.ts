@@ -1,4 +1,4 @@
-import { deleteKeys } from '@memdb/client/tools';
+import { deleteKey, deleteKeys } from '@memdb/client/tools';
 import type { Command } from 'commander';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
@@ -35,7 +35,7 @@ export function registerDelete(program: Command, context: CliContext): void {
         const place = await Place.of(client, database);
         if (key === undefined) return deletePrefix(place, prefix as string, options, context);
         context.mayWrite = true;
-        await deleteKeys(client, place.database, [Buffer.from(key)], callOptions(options));
+        await deleteKey(client, { database: place.database, name: Buffer.from(key) }, callOptions(options));
         const elsewhere = await noteKeyElsewhere(context, place, key, { isWrite: true });
         context.report.result({ key, deleted: true, ...elsewhere }, 'deleted\n');
       });
@@ -66,11 +66,12 @@ async function deletePrefix(place: Place, prefix: string, options: DeleteOptions
   await confirm(`Delete ${keysText(counted)}?`, yes, context);
   context.mayWrite = true;
   context.partlyDone = 'Some of the keys may be deleted; run the command again for the others.';
-  let deleted = 0;
+  let [listed, deleted] = [0, 0];
   for await (const names of pages()) {
-    await withRetries(() => deleteKeys(client, stored, names, callOptions(options)));
-    deleted += names.length;
+    deleted += await withRetries(() => deleteKeys(client, stored, names, callOptions(options)));
+    listed += names.length;
     progress(`deleted ${deleted} of ${counted} keys`);
   }
-  context.report.result({ prefix, database, counted, deleted, ...elsewhere }, `deleted ${keysText(deleted)}\n`);
+  const locks = listed === deleted ? '' : `; held locks stay: ${listed - deleted}`;
+  context.report.result({ prefix, database, counted, deleted, ...elsewhere }, `deleted ${keysText(deleted)}${locks}\n`);
 }

@@ -55,8 +55,8 @@ export class Mirror {
     let removed = 0;
     const waiting = new Map<number, Uint8Array[]>();
     const remove = async (database: number, names: Uint8Array[]): Promise<void> => {
-      await withRetries(() => deleteKeys(client, database, names, { timeoutMs }));
-      removed += names.splice(0).length;
+      removed += await withRetries(() => deleteKeys(client, database, names, { timeoutMs }));
+      names.length = 0;
     };
     const isInSource = (address: KeyAddress): boolean => this.#seen.get(idOf(address)) !== undefined;
     for await (const address of surplusKeys(this.#options, selection, selection.mirrored, isInSource)) {

@@ -1,8 +1,9 @@
 import { MemDbError } from '@memdb/client';
+import { breakLock } from '@memdb/client/tools';
 import { latin1Of } from '../../model/page.js';
 import type { KeyEntry } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
-import { ATTEMPTS_MAX } from './attempt.js';
+import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 import type { BatchStore } from './batch-stores.js';
 import { isPassing } from './settled-relay.js';
 import { isItemError, reportRefusal, type WriteOptions } from './write-options.js';
@@ -118,16 +119,21 @@ export class BulkWriter<Item extends KeyEntry> {
     let left = batch.filter((_, index) => exists[index] !== true);
     for (const [index, isThere] of exists.entries()) if (isThere) this.#keep(batch[index].entry);
     for (let attempt = 1; left.length > 0; attempt++) {
-      const { beforeRetry } = this.#options;
+      const { beforeRetry, breaksLocks, client, timeoutMs } = this.#options;
       const errors = await this.#store
         .write(left.map(({ entry }) => entry))
         .catch((error: Error) => left.map(() => error));
       const passing = errors.find(isPassing);
       if (passing instanceof MemDbError) await beforeRetry?.(passing);
+      const breaks = (error: unknown): boolean =>
+        breaksLocks === true && attempt < ATTEMPTS_MAX && error instanceof MemDbError && error.code === 'wrong-type';
+      for (const [at, { entry }] of left.entries())
+        if (breaks(errors[at])) await withRetries(() => breakLock(client, entry.key, 'all', { timeoutMs }));
       left = left.filter((item, at) => {
         const error = errors[at];
         if (error === undefined) this.written++;
         else if (error === 'kept') this.#keep(item.entry);
+        else if (breaks(error)) return true;
         else if (isPassing(error) && (beforeRetry !== undefined || attempt < ATTEMPTS_MAX)) return true;
         else if (!isItemError(error)) throw error;
         else {

@@ -6,6 +6,7 @@ import { isBeyond, liveBytesOf } from '../../model/eviction-policy.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
 import type { ReplyError } from '../../requests/replies.js';
 import type { Store } from '../../storage/store.js';
+import { editsLock } from '../lock-guard.js';
 import type { SerialOperation } from '../operation.js';
 import type { EvictionBudgets } from './eviction-budgets.js';
 
@@ -101,12 +102,14 @@ export class GrowthLimits {
     return undefined;
   }
 
-  /** Whether the application of a key in database 0 lets it grow by `bytes`. A lock may, so that it can always be renewed. */
-  isWithinApplication({ key, hash }: Pick<SerialOperation, 'key' | 'hash'>, bytes: number): boolean {
+  /** Whether the application of a key in database 0 lets it grow by `bytes`. A held lock may, so that it can always be renewed. */
+  isWithinApplication(operation: SerialOperation, bytes: number): boolean {
+    const { key, hash } = operation;
     const { view, start, length } = key;
     if (bytes <= 0 || databaseAt(view, start, length) !== 0) return true;
     if (this.#applications.mayGrow(key)) return true;
-    return bytes <= LOCK_GROWTH_BYTES_MAX && this.#store.holdsLock(hash, view, start, length);
+    if (bytes > LOCK_GROWTH_BYTES_MAX || !editsLock(operation)) return false;
+    return this.#store.holdsLock(hash, view, start, length) || this.#applications.grantsLock(key, hash, bytes);
   }
 
   /** Why a command on this key was refused as `database-full`, if its application is the reason. */

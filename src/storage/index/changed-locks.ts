@@ -28,7 +28,11 @@ export class ChangedLocks {
   note(kind: number, view: DataView, offset: number): void {
     if (!looksLikeLock(kind, view, offset)) return;
     const keyAt = view.byteOffset + offset + RECORD_HEADER_BYTES;
-    const key = Buffer.from(view.buffer, keyAt, recordKeyLength(view, offset)).toString('latin1');
+    this.add(Buffer.from(view.buffer, keyAt, recordKeyLength(view, offset)).toString('latin1'));
+  }
+
+  /** `key` has one character for each byte. */
+  add(key: string): void {
     if (this.#keys.has(key)) return;
     this.#bytes += BYTES_PER_KEY + key.length;
     if (this.#bytes > BYTES_MAX) this.missed++;
@@ -49,10 +53,15 @@ export function looksLikeLock(kind: number, view: DataView, offset: number): boo
   let start = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
   if (kind === RecordKind.serial) start += serialValueOffset(view, serialStateOffset(view, offset));
   const end = Math.min(recordEnd(view, offset), view.byteLength);
+  return beginsLikeLine(view, start, end) && databaseOfRecord(view, offset) === 0;
+}
+
+/** Whether a value begins as the script of a lock writes it. Hot path. */
+export function beginsLikeLine(view: DataView, start: number, end: number): boolean {
   if (start + LINE_BYTES_MIN > end || view.getUint32(start) !== FIRST_FIELD) return false;
   let comma = start;
   while (comma < start + LINE_BYTES_MIN / 2 && view.getUint8(comma) !== COMMA) comma++;
-  return SECOND_FIELDS.includes(view.getUint32(comma + 2)) && databaseOfRecord(view, offset) === 0;
+  return SECOND_FIELDS.includes(view.getUint32(comma + 2));
 }
 
 function wordOf(text: string): number {

@@ -18,6 +18,7 @@ import { GROUP_MUTANTS } from './mutants-groups.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
 import { JOIN_MUTANTS } from './mutants-joins.js';
 import { JOURNAL_MUTANTS } from './mutants-journals.js';
+import { LOCK_MUTANTS } from './mutants-locks.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MESSAGE_MUTANTS } from './mutants-messages.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
@@ -76,6 +77,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...UPKEEP_MUTANTS,
   ...CUSTODY_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...LOCK_MUTANTS,
   ...REPEAT_MUTANTS,
   ...CHECKOUT_MUTANTS,
   ...COPY_MUTANTS,

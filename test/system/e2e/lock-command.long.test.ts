@@ -92,7 +92,9 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
   const endsWhenLost = async (): Promise<void> => {
     const holder = start('c', '--lease', '3s', '--', ...STUBBORN);
     await holder.printed(ALL_RUN);
-    await run(['delete', 'c']);
+    t.regex((await run(['delete', 'c'])).stderr, /holds a lock/);
+    t.regex((await run(['delete', '--prefix', 'c', '--yes'])).stdout, /deleted 0 keys.*held locks stay: 1/);
+    t.like(await lock(['c', '--break']), { code: 0 });
     t.is((await holder.ended).code, 1);
     t.regex(holder.stderr, /the command was ended.*The lock is lost/);
   };
@@ -119,7 +121,20 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
     holder.signal('SIGINT');
     t.is((await holder.ended).code, 130);
   };
-  await Promise.all([killsOrphans(), awaitsWorkers(), passesThrough(), excludes(), endsWhenLost(), endsWhenKilled()]);
+  const runsOncePerPeriod = async (): Promise<void> => {
+    const codes = async (): Promise<unknown> => (await lock(['g', '--once-per', '1d', '--', 'true'])).code;
+    t.deepEqual([await codes(), await codes()], [0, 3]);
+    t.like(await lock(['g', '--break']), { code: 3 });
+  };
+  await Promise.all([
+    runsOncePerPeriod(),
+    killsOrphans(),
+    awaitsWorkers(),
+    passesThrough(),
+    excludes(),
+    endsWhenLost(),
+    endsWhenKilled(),
+  ]);
 });
 
 test.serial('memdb lock leaves no process behind when it is killed just as the command starts', async (t) => {

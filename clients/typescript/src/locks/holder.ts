@@ -97,7 +97,7 @@ export class Holder implements Lock, Party {
 
   #isStillFirst(): boolean {
     if (this.isHeld() && this.#host.view.placeOf(this.#lease.ticket) !== 0) {
-      const message = 'The lock is lost: its key was deleted, flushed, evicted or overwritten.';
+      const message = 'The lock is lost: it was broken by an operator or a restore, or its key is gone.';
       this.#end(() => new MemDbError('aborted', message, { outcome: 'not-applied' }));
     }
     return !this.#isEnded;

@@ -1,6 +1,9 @@
 import type { Host, Party, Plan } from './plan.js';
 import { randomId, type Ticket } from './tickets.js';
 
+/** By so much the wall clock may seem ahead, since it is read in whole milliseconds. */
+const WALL_RESOLUTION_MS = 1;
+
 /**
  * A ticket of this client, and the moment from which its lease counts.
  *
@@ -18,9 +21,15 @@ export class Lease {
     this.ticket = this.#dated({ holder: randomId(random, 3), nonce: '', leaseMs, value, tag: host.tag });
   }
 
-  /** When this share of the lease has passed. */
+  /**
+   * When this share of the lease has passed, on the monotonic clock. That stands still while the machine is suspended, so the wall
+   * clock counts if it has run further.
+   */
   msAt(share: number): number {
-    return this.#fromMs + share * this.ticket.leaseMs;
+    const { clock } = this.#host.ports;
+    const { leaseMs, at = 0 } = this.ticket;
+    const wallPassedMs = Math.floor(clock.wallMs?.() ?? 0) - at - WALL_RESOLUTION_MS;
+    return Math.min(this.#fromMs, clock.monotonicMs() - wallPassedMs) + share * leaseMs;
   }
 
   /**

@@ -1,17 +1,13 @@
-import { decodeLockLine, lockEditCommand, type MemDbError, Opcode } from '@memdb/protocol';
+import { decodeLockLine, type MemDbError } from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
-import { executeOperation, readStepReply } from '../calls/commands.js';
 import { TIMER_DELAY_MS_MAX } from '../calls/settings.js';
-import { checkedReply, optional, readBytes } from '../collections/replies.js';
 import { Alarm } from '../connection/alarm.js';
 import type { ClientPorts } from '../ports.js';
-import { Form, LANE } from '../request/operation.js';
-import type { Version } from '../request/quorum-result.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import { editLine } from './edit-line.js';
 import { LineView, type Sighting } from './line-view.js';
 import { watchLine } from './line-watch.js';
 import { type Party, Plan, type Wish } from './plan.js';
-import { type Edit, noLockError, type Ticket } from './tickets.js';
 
 /** A watch stays for this long after its last waiter, since a program that has had its turn often asks again. */
 const WATCH_LINGER_MS = 1000;
@@ -117,7 +113,7 @@ export class Line {
     this.#isInDoubt = false;
     this.#watchedCounter = -1;
     try {
-      const { tickets, counter } = await this.#request(edits, timeoutMs);
+      const { tickets, counter } = await editLine(this.#calls, this.#key, edits, { timeoutMs });
       if (counter > this.#watchedCounter) this.view.show(tickets, counter);
       this.#failures = 0;
       for (const { done } of sent) done();
@@ -130,31 +126,6 @@ export class Line {
     }
     this.#isSending = false;
     this.#planReview();
-  }
-
-  /** Applies the edits, or without any reads the key. */
-  async #request(edits: readonly Edit[], timeoutMs: number): Promise<{ tickets: Ticket[]; counter: number }> {
-    const key = this.#key;
-    const { bytes, stamp } = await (edits.length === 0 ? this.#read(timeoutMs) : this.#edit(edits, timeoutMs)).catch(
-      (error: MemDbError) => Promise.reject(error.code === 'wrong-type' ? noLockError(key) : error),
-    );
-    const tickets = bytes === undefined ? [] : decodeLockLine(bytes);
-    if (tickets === undefined) throw noLockError(key);
-    return { tickets, counter: stamp.counter };
-  }
-
-  #read(timeoutMs: number): Promise<Version> {
-    return this.#calls.runKeyOperation(Opcode.get, Form.version, this.#key, '', {
-      consistency: 'serial',
-      timeoutMs,
-      [LANE]: 'locks',
-    });
-  }
-
-  async #edit(edits: readonly Edit[], timeoutMs: number): Promise<Pick<Version, 'bytes' | 'stamp'>> {
-    const operation = executeOperation(this.#key, [lockEditCommand(this.#key, edits)]);
-    const { replies, stamp } = await this.#calls.serial(operation, { timeoutMs, [LANE]: 'locks' }, readStepReply);
-    return { bytes: optional(readBytes)(checkedReply(replies[0])), stamp };
   }
 
   #fail(parties: readonly Party[], error: MemDbError): void {

@@ -12,6 +12,7 @@ import { LineView, type Sighting } from './line-view.js';
 import type { Lock } from './lock.js';
 import { type LeaderListener, Observer } from './observer.js';
 import type { WaitLimits } from './patience.js';
+import { claimPeriod } from './period.js';
 import type { Host } from './plan.js';
 import { Waiter } from './waiter.js';
 import { WaiterReports } from './waiter-reports.js';
@@ -44,6 +45,11 @@ export class Locks {
     return this.#wait(name, options, false, undefined);
   }
 
+  async claimPeriod(name: Key, periodMs: number, options: OperationOptions): Promise<boolean> {
+    checkOptions('this call', options);
+    return claimPeriod(this.#calls, this.#ports, name, periodMs, options);
+  }
+
   /** With `isBrief` a cluster that does not answer is an error. Throws MemDbError for invalid arguments. */
   observe(name: Key, options: LockOptions, isBrief: boolean, listener: LeaderListener): Observer {
     const host = this.#hostOf(name);
@@ -64,7 +70,7 @@ export class Locks {
 
   #wait(name: Key, options: LockOptions, queues: boolean, value: string | undefined): Promise<Lock | undefined> {
     return new Promise((resolve, reject) => {
-      const claim = { ...this.#limitsOf(options, !queues), leaseMs: leaseMsOf(options), value, queues };
+      const claim = { leaseMs: leaseMsOf(options), ...this.#limitsOf(options, !queues), value, queues };
       const host = this.#hostOf(name);
       host.add(new Waiter(host, claim, resolve, reject));
     });

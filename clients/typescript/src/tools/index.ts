@@ -12,13 +12,14 @@ export { inParallel } from './in-parallel.js';
 export { describeKeys, type KeyFacts } from './key-facts.js';
 export {
   decodeScanCursor,
+  deleteKey,
   deleteKeys,
   encodeScanCursor,
   type KeyPage,
   type KeyRange,
   readKeyPage,
 } from './key-pages.js';
-export { type ClusterLocks, clusterLocks } from './locks.js';
+export { breakLock, type ClusterLocks, clusterLocks } from './locks.js';
 export { type ShownKey, shownKeyOf } from './shown-key.js';
 export { type ClusterSlowRequests, clusterSlowRequests, type SlowRequest } from './slow-requests.js';
 export { type ClusterUsage, clusterUsage, joinUsage, type UsageOptions } from './usage.js';

@@ -14,7 +14,7 @@ import {
 } from '@memdb/protocol';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
-import { runOnKey, storedKeyOf } from './database-commands.js';
+import { type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 import { inParallel } from './in-parallel.js';
 
 /** The keys of a Redis database that begin with a prefix. */
@@ -51,16 +51,30 @@ export function readKeyPage(
   return (isAtomicDatabase(range.database) ? readAtomicPage : readStoredPage)(client, range, cursor, options);
 }
 
-/** Deletes the keys of a page, whatever their types. After an error, some of them may be deleted. */
+/** Deletes a key, whatever its type. It fails with `wrong-type` for a held lock. */
+export async function deleteKey(client: Client, place: KeyPlace, options?: OperationOptions): Promise<void> {
+  if (isAtomicDatabase(place.database)) await deleteKeys(client, place.database, [place.name], options);
+  else await client.delete(storedKeyOf(place), options);
+}
+
+/** Deletes the keys of a page except held locks, and returns how many. After an error, some of them may be deleted. */
 export async function deleteKeys(
   client: Client,
   database: number,
   names: readonly Uint8Array[],
   options?: OperationOptions,
-): Promise<void> {
+): Promise<number> {
+  let locks = 0;
+  const skipLock = (error: MemDbError): void => {
+    if (error.code !== 'wrong-type') throw error;
+    locks++;
+  };
   if (!isAtomicDatabase(database))
-    await inParallel(names, DELETIONS_IN_FLIGHT, (name) => client.delete(storedKeyOf({ database, name }), options));
+    await inParallel(names, DELETIONS_IN_FLIGHT, (name) =>
+      deleteKey(client, { database, name }, options).catch(skipLock),
+    );
   else if (names.length > 0) await runOnKey(client, { database, name: NO_NAME }, [['del', ...names]], true, options);
+  return names.length - locks;
 }
 
 async function readStoredPage(

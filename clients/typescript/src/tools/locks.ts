@@ -1,13 +1,17 @@
 import {
   decodeLockLine,
+  isLineOfKey,
   isTicketId,
   LOCKS_REPORTED,
   type LockTicket,
-  lockTag,
+  lockEditCommand,
   MemDbError,
   textBytes,
 } from '@memdb/protocol';
+import { type CommandRelay, sendCommands } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
+import { checkedReply, optional, readBytes } from '../collections/replies.js';
+import { noLockError } from '../locks/tickets.js';
 import type { OperationOptions } from '../options.js';
 import { askNodes, type MissingNode } from './ask-nodes.js';
 import { inParallel } from './in-parallel.js';
@@ -71,12 +75,33 @@ export async function clusterLocks(
   return { locks, hasMore, missing: [...missing, ...senders.missing] };
 }
 
+/**
+ * Removes the holder of the lock with this stored key, or all its tickets, and returns those. A holder that lives learns of it only at
+ * its next renewal.
+ */
+export async function breakLock(
+  client: CommandRelay,
+  key: Uint8Array,
+  which: 'holder' | 'all',
+  options?: OperationOptions,
+): Promise<ShownTicket[]> {
+  const [reply] = await sendCommands(client, key, [['get', key]], false, options);
+  const value = optional(readBytes)(checkedReply(reply));
+  const line = value === undefined ? [] : decodeLockLine(value);
+  if (line === undefined) throw noLockError(key);
+  const removed = which === 'all' ? line : line.slice(0, 1);
+  const edits = removed.map((ticket) => ({ verb: 'leave', ticket }) as const);
+  if (edits.length !== 0)
+    checkedReply((await sendCommands(client, key, [lockEditCommand(key, edits)], true, options))[0]);
+  return removed.map((ticket) => showTicket(ticket, undefined));
+}
+
 /** Reads from a quorum, since one replica may be behind. The line is empty if the key is free, or holds a copy of another lock. */
 async function readLine(client: Client, name: Uint8Array): Promise<LockTicket[]> {
   try {
     const { bytes } = await client.getVersion(name);
     const line = (bytes && decodeLockLine(bytes)) ?? [];
-    return line.some(({ tag }) => tag === undefined || tag === lockTag(name)) ? line : [];
+    return isLineOfKey(line, name) ? line : [];
   } catch (error) {
     if (error instanceof MemDbError && error.code === 'wrong-type') return [];
     throw error;

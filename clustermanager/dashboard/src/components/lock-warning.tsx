@@ -2,7 +2,7 @@
 export function LockWarning({ subject = 'This key is a held lock.' }: { readonly subject?: string }) {
   return (
     <p class="warning" role="alert">
-      {subject} If you change or delete it, another program may take the lock while its holder is still at work.
+      {subject} It cannot be changed or deleted. Only its holder, its lease or <code>memdb lock --break</code> ends it.
     </p>
   );
 }

@@ -115,7 +115,10 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const range = { database: place.database, prefix: place.name };
     const found: Uint8Array[] = [];
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX, keysMax: KEYS_PER_PAGE };
-    const { cursor } = await walkKeys(context, range, step, (names) => found.push(...names));
+    const { cursor } = await walkKeys(context, range, step, (names) => {
+      found.push(...names);
+      return names.length;
+    });
     const keys = (await describeNames(context, place, found)).map((facts) => ({ ...place.asked, ...facts }));
     const named = query.application === undefined ? new Owners(context.watcher.nodes).withStores(keys) : keys;
     return request.json({ keys: named, cursor }, 200);
@@ -214,15 +217,14 @@ async function walkKeys(
   context: ManagerContext,
   range: KeyRange,
   { cursor: start, timeMs, keysMax = Number.POSITIVE_INFINITY }: Step,
-  visit?: (names: readonly Uint8Array[]) => unknown,
+  visit?: (names: readonly Uint8Array[]) => Promise<number> | number,
 ): Promise<z.infer<typeof prefixStepSchema>> {
   const endMs = context.world.monotonicMs() + timeMs;
   let cursor = start;
   let keys = 0;
   do {
     const page = await readKeyPage(dataLink(context).open, range, cursor, { limit: keysMax - keys });
-    await visit?.(page.names);
-    keys += page.names.length;
+    keys += (await visit?.(page.names)) ?? page.names.length;
     cursor = page.cursor;
   } while (cursor !== undefined && keys < keysMax && context.world.monotonicMs() < endMs);
   return { keys, cursor: cursor ?? null };

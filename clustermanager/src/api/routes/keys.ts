@@ -1,5 +1,5 @@
 import type { z } from '@hono/zod-openapi';
-import { deleteKeys, storedKeyOf } from '@memdb/client/tools';
+import { deleteKey, storedKeyOf } from '@memdb/client/tools';
 import { isAtomicDatabase, type Lifetime } from '@memdb/protocol';
 import { compareAndSetAtomicKey, explainAtomicKey, setAtomicKey } from '../../cluster/atomic-keys.js';
 import { explainKey } from '../../cluster/explain.js';
@@ -88,7 +88,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
   api.openapi(deleteKeyRoute, async (request) => {
     const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const act = async (): Promise<object> => {
-      await deleteKeys(dataLink(context).open, place.database, [place.name]);
+      await deleteKey(dataLink(context).open, place);
       return { ...showName(place), stored: false };
     };
     return (await runAction(request, context, { name: 'delete', fields: auditPlace(place), act })) as never;

@@ -11,6 +11,7 @@ export class SimClock implements Clock {
   #rateSinceMs = 0;
   #localMs: number;
   #wallOffsetMs: number;
+  #isSuspended = false;
 
   /** `originMs`: what the monotonic clock shows at the start. */
   constructor(scheduler: SimScheduler, originMs: number) {
@@ -21,11 +22,26 @@ export class SimClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#localMs + (this.#scheduler.nowMs - this.#rateSinceMs) * this.#rate;
+    return this.#localMs + (this.#isSuspended ? 0 : this.#passedMs);
   }
 
   wallMs(): number {
-    return this.monotonicMs() + this.#wallOffsetMs;
+    return this.#localMs + this.#passedMs + this.#wallOffsetMs;
+  }
+
+  get #passedMs(): number {
+    return (this.#scheduler.nowMs - this.#rateSinceMs) * this.#rate;
+  }
+
+  /** Stops the monotonic clock until the returned function is called. The wall clock goes on. */
+  suspend(): () => void {
+    this.setRate(this.#rate);
+    this.#isSuspended = true;
+    return () => {
+      this.#wallOffsetMs += this.#passedMs;
+      this.#rateSinceMs = this.#scheduler.nowMs;
+      this.#isSuspended = false;
+    };
   }
 
   /** Local milliseconds per millisecond of the world; 1.001 gains a second in a thousand. */

@@ -79,6 +79,20 @@ export class Program {
     this.cutOff(untilMs - world.nowMs, kind === 'deafness', random.pick([0.4, 1]));
   }
 
+  /** Suspends its machine, whose monotonic clock stands still meanwhile. */
+  suspend(ms: number): void {
+    const { world } = this.#context;
+    if (this.isDead || world.nowMs <= this.pausedUntilMs) return;
+    this.note('', `is suspended for ${ms} ms`);
+    const wake = world.clock(this.name).suspend();
+    this.pausedUntilMs = world.nowMs + ms;
+    world.pause(this.name);
+    world.at(this.pausedUntilMs, () => {
+      wake();
+      if (!this.isDead) world.resume(this.name);
+    });
+  }
+
   /** Cuts its links to this share of the nodes. With `oneWay` its requests still arrive. */
   cutOff(ms: number, oneWay: boolean, share = 1): void {
     const { world, cluster } = this.#context;

@@ -31,6 +31,10 @@ final class Arguments {
     return milliseconds("lease", lease, 100, 1_000_000_000);
   }
 
+  static long periodMs(Duration period) {
+    return milliseconds("period", period, 1000, Duration.ofDays(366).toMillis());
+  }
+
   /** Unix milliseconds. A fraction is rounded up, so that no value expires early. */
   static long deadlineMs(Instant deadline) {
     if (given("deadline", deadline).isAfter(Instant.EPOCH)

@@ -1,5 +1,6 @@
 package memdb.client;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -215,6 +216,16 @@ public final class AsyncMemDb {
   /** As {@link #tryLock(String, Option...)}, for a name of any bytes. */
   public CompletableFuture<Optional<FencedLock>> tryLock(byte[] name, Option... options) {
     return Call.futureOf(() -> calls.tryLock(name, options));
+  }
+
+  /** As {@link MemDb#claimPeriod(String, Duration, Option...)}. */
+  public CompletableFuture<Boolean> claimPeriod(String name, Duration period, Option... options) {
+    return claimPeriod(Arguments.bytes(name), period, options);
+  }
+
+  /** As {@link #claimPeriod(String, Duration, Option...)}, for a name of any bytes. */
+  public CompletableFuture<Boolean> claimPeriod(byte[] name, Duration period, Option... options) {
+    return Call.futureOf(() -> calls.claimPeriod(name, period, options));
   }
 
   /** As {@link MemDb#hash(String)}. An invalid key throws at once. */

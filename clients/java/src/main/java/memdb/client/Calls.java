@@ -1,5 +1,6 @@
 package memdb.client;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -167,6 +168,13 @@ final class Calls {
     Choices choices = new Choices("tryLock", Choices.LOCK, options);
     Warnings.unlessMajority(settings.consistency());
     return new LockWaiter<>(engine, written(name).clone(), false, choices, Optional::ofNullable);
+  }
+
+  Call<Boolean> claimPeriod(byte[] name, Duration period, Option[] options) {
+    long timeoutMs = new Choices("claimPeriod", Choices.TIMEOUT, options).timeoutMsOr(settings.timeoutMs());
+    byte[] suffix = PeriodClaim.KEY_SUFFIX;
+    byte[] key = new BodyWriter(Arguments.key(name).length + suffix.length).bytes(name).bytes(suffix).finish();
+    return new PeriodClaim(engine, written(key), Arguments.periodMs(period), timeoutMs);
   }
 
   HashCalls<String> hash(byte[] key) {

@@ -301,8 +301,9 @@ final class Link {
     if (frame.opcode() != operation.request.opcode() || !frame.has(Wire.FLAG_REPLY)) {
       throw new MalformedException("a reply of another kind than the request");
     }
-    if (frame.has(Wire.FLAG_ERROR)) {
-      MemDbException refusal = frame.body().error();
+    boolean metLock = frame.opcode() == Wire.DELETE && frame.has(Wire.FLAG_ABSENT);
+    if (frame.has(Wire.FLAG_ERROR) || metLock) {
+      MemDbException refusal = metLock ? LockRequests.keyHoldsLock() : frame.body().error();
       settle(frame, reply);
       engine.dispatcher.onRefused(operation, this, refusal);
     } else {

@@ -11,7 +11,7 @@ final class LockHolder implements LockLine.Party {
   /** Completes within a step, when a release has nothing more to wait for. */
   final CompletableFuture<Void> left = new CompletableFuture<>();
   private final LockLine line;
-  private final LockTicket ticket;
+  private LockTicket ticket;
   /** The lease counts from here. It precedes the first request with the last confirmed nonce. */
   private double fromMs;
   private boolean isEnded;
@@ -25,11 +25,11 @@ final class LockHolder implements LockLine.Party {
 
   boolean isHeld() {
     if (isEnded) return false;
-    if (line.engine.loop.realMs() >= fromMs + ticket.leaseMs()) {
+    if (line.engine.loop.realMs() >= beganMs() + ticket.leaseMs()) {
       String message = "The lock is lost: its lease of " + ticket.leaseMs() + " ms was not renewed in time.";
       lose(Failures.at(null, ErrorCode.TIMEOUT, message, lastError));
     } else if (!ticket.hasHolderOf(line.view.first())) {
-      String message = "The lock is lost: its key was deleted, flushed, evicted or overwritten.";
+      String message = "The lock is lost: it was broken by an operator or a restore, or its key is gone.";
       lose(new MemDbException(ErrorCode.ABORTED, message));
     }
     return !isEnded;
@@ -46,11 +46,12 @@ final class LockHolder implements LockLine.Party {
   public void review(LockPlan plan) {
     if (!isHeld()) return;
     plan.hurryFor(ticket);
-    plan.isDue(fromMs + ticket.leaseMs());
-    if (!plan.isDue(fromMs + ticket.leaseMs() / RENEWALS_PER_LEASE)) return;
-    LockTicket renewed = ticket.renewed(line.engine.random);
+    plan.isDue(beganMs() + ticket.leaseMs());
+    if (!plan.isDue(beganMs() + ticket.leaseMs() / RENEWALS_PER_LEASE)) return;
+    LockTicket renewed = ticket.renewed(line.engine);
     plan.send(this, LockRequests.Verb.RENEW, renewed, () -> {
       if (!isHeld() || !renewed.equals(line.view.first())) return;
+      ticket = renewed;
       fromMs = plan.nowMs;
       lastError = null;
     });
@@ -61,6 +62,10 @@ final class LockHolder implements LockLine.Party {
     lastError = error;
     if (line.engine.isClosing) release();
     if (isFinal) lose(error);
+  }
+
+  private double beganMs() {
+    return ticket.beganMs(fromMs, line.engine.loop);
   }
 
   /** The ticket stays until it lapses, which gives the program the margin to stop its work. */

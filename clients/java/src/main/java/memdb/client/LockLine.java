@@ -182,7 +182,6 @@ final class LockLine {
   }
 
   private MemDbException noLock() {
-    return new MemDbException(ErrorCode.WRONG_TYPE,
-        "The key \"" + Arguments.text(name) + "\" holds something else than a lock; choose another name.");
+    return LockRequests.noLock(name);
   }
 }

@@ -65,6 +65,17 @@ final class LockRequests {
     return command.executeStamped((stamp, reply) -> view(reply.optional(Resp::bytes).orElse(null), stamp.counter()));
   }
 
+  static MemDbException noLock(byte[] name) {
+    return new MemDbException(ErrorCode.WRONG_TYPE,
+        "The key \"" + Arguments.text(name) + "\" holds something else than a lock; choose another name.");
+  }
+
+  /** The error of a delete that has left a lock alone. */
+  static MemDbException keyHoldsLock() {
+    return new MemDbException(ErrorCode.WRONG_TYPE, "The key holds a lock, which only its holder, its lease or"
+        + " memdb lock --break ends; give locks and data different names.");
+  }
+
   /** The requests that tell a node that these holders still wait. */
   static List<Request<Void>> reports(List<String> holders) {
     List<Request<Void>> requests = new ArrayList<>();
@@ -75,11 +86,12 @@ final class LockRequests {
     return requests;
   }
 
-  /** Nodes recognize a lock by its first bytes, which depend on the order of these fields. */
+  /** Nodes recognize a lock by its first bytes, which depend on the order of these fields. A value is digits. */
   private static String json(Edit edit, String tag) {
     LockTicket ticket = edit.ticket();
     return "{\"verb\":\"" + edit.verb().name().toLowerCase(Locale.ROOT) + "\",\"ticket\":{\"holder\":\""
         + ticket.holder() + "\",\"nonce\":\"" + ticket.nonce() + "\",\"leaseMs\":" + ticket.leaseMs()
+        + (ticket.value() == null ? "" : ",\"value\":\"" + ticket.value() + "\"")
         + ",\"tag\":" + tag + ",\"at\":" + ticket.atMs() + "}}";
   }
 
@@ -102,7 +114,8 @@ final class LockRequests {
     if (json instanceof Map<?, ?> fields && fields.get("holder") instanceof String holder
         && fields.get("nonce") instanceof String nonce && fields.get("leaseMs") instanceof Double leaseMs) {
       long atMs = fields.get("at") instanceof Double at ? at.longValue() : 0;
-      return new LockTicket(holder, nonce, leaseMs.longValue(), atMs);
+      String value = fields.get("value") instanceof String text ? text : null;
+      return new LockTicket(holder, nonce, leaseMs.longValue(), atMs, value);
     }
     throw new IllegalArgumentException("no ticket");
   }

@@ -82,7 +82,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   }
 
   private void drawTicket() {
-    ticket = LockTicket.create(engine.random, choices.leaseMs == 0 ? LEASE_MS_DEFAULT : choices.leaseMs);
+    ticket = LockTicket.create(engine, choices.leaseMs == 0 ? LEASE_MS_DEFAULT : choices.leaseMs);
     fromMs = engine.loop.realMs();
     isAnswered = false;
     turnEndMs = NEVER;
@@ -90,14 +90,15 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
 
   /** A ticket that is older than half its lease is renewed first. */
   private void takeTurn(LockPlan plan) {
-    if (ticket.equals(line.view.first()) && plan.nowMs < fromMs + ticket.leaseMs() / 2.0) {
+    boolean isFresh = plan.nowMs < ticket.beganMs(fromMs, engine.loop) + ticket.leaseMs() / 2.0;
+    if (ticket.equals(line.view.first()) && isFresh) {
       LockHolder holder = new LockHolder(line, ticket, fromMs);
       line.add(holder);
       finish(new FencedLock(engine, holder, line.view.counter()));
       return;
     }
     turnEndMs = Math.min(turnEndMs, plan.nowMs + ticket.leaseMs());
-    LockTicket renewed = ticket.renewed(engine.random);
+    LockTicket renewed = ticket.renewed(engine);
     plan.send(this, LockRequests.Verb.RENEW, renewed, () -> {
       if (!renewed.hasHolderOf(ticket) || !renewed.equals(line.view.first())) return;
       ticket = renewed;
@@ -108,7 +109,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   /** A wrong guess costs time, or makes the call believe in a dead holder. It never ends a lease. */
   private boolean seemsDead(LockTicket first) {
     if (first.hasHolderOf(suspect)) return first.equals(suspect);
-    double ageMs = Math.max(engine.loop.realMs() - line.firstSeenMs, System.currentTimeMillis() - first.atMs());
+    double ageMs = Math.max(engine.loop.realMs() - line.firstSeenMs, engine.loop.wallMs() - first.atMs());
     suspect = ageMs > first.leaseMs() ? first : null;
     return suspect != null;
   }

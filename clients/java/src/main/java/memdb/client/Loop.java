@@ -20,6 +20,7 @@ final class Loop {
 
   /** {@link #nowMs} runs at most this far past a timer that has not fired. */
   volatile double latenessMsMax = 50;
+  volatile LongSupplier wallClock = System::currentTimeMillis;
   private final ReentrantLock lock = new ReentrantLock();
   private final LongSupplier nanoseconds;
   private final Runnable onPause;
@@ -112,6 +113,11 @@ final class Loop {
   /** Monotonic milliseconds with all pauses, for leases. */
   double realMs() {
     return nowMs() + pausedMs;
+  }
+
+  /** Unix milliseconds. */
+  long wallMs() {
+    return wallClock.getAsLong();
   }
 
   /** Whether the program has stood for long. Each pause is reported once. */

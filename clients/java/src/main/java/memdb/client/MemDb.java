@@ -1,5 +1,6 @@
 package memdb.client;
 
+import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -311,6 +312,19 @@ public final class MemDb implements AutoCloseable {
   /** As {@link #tryLock(String, Option...)}, for a name of any bytes. */
   public Optional<FencedLock> tryLock(byte[] name, Option... options) {
     return calls.tryLock(name, options).await();
+  }
+
+  /**
+   * Returns true for only one of the programs that ask in each period, so that a scheduled job runs once however many
+   * machines start it. The period is from a second to 366 days.
+   */
+  public boolean claimPeriod(String name, Duration period, Option... options) {
+    return claimPeriod(Arguments.bytes(name), period, options);
+  }
+
+  /** As {@link #claimPeriod(String, Duration, Option...)}, for a name of any bytes. */
+  public boolean claimPeriod(byte[] name, Duration period, Option... options) {
+    return calls.claimPeriod(name, period, options).await();
   }
 
   /** {@return the hash at this key} No request is sent yet. */

@@ -463,6 +463,18 @@ class ClusterTest {
     held.close();
     held.close();
     assertFalse(db.contains("fair"));
+    try (FencedLock kept = db.lock("kept/lock")) {
+      refusal(ErrorCode.WRONG_TYPE, () -> db.delete("kept/lock"));
+      refusal(ErrorCode.WRONG_TYPE, () -> db.set("kept/lock", "data"));
+      db.set("kept/value", "v");
+      assertEquals(1, db.deleteRange(Range.prefix("kept/")));
+      assertEquals(Optional.empty(), db.tryLock("kept/lock"));
+      assertTrue(kept.isHeld());
+    }
+    assertTrue(db.claimPeriod("job", Duration.ofDays(1)));
+    assertFalse(db.claimPeriod("job", Duration.ofDays(1)));
+    refusal(ErrorCode.WRONG_TYPE, () -> db.delete("job:period"));
+    Checks.until("a shorter period has passed", () -> db.claimPeriod("job", Duration.ofSeconds(1)));
     db.set("no lock", "{");
     refusal(ErrorCode.WRONG_TYPE, () -> db.lock("no lock"));
   }
@@ -472,7 +484,7 @@ class ClusterTest {
     Engine engine = MemDb.builder(URL).connectTimeout(Checks.PATIENCE).build();
     engine.open();
     List<LockRequests.Edit> joins = IntStream.range(0, 3)
-        .mapToObj(at -> new LockRequests.Edit(LockRequests.Verb.JOIN, LockTicket.create(engine.random, 100))).toList();
+        .mapToObj(at -> new LockRequests.Edit(LockRequests.Verb.JOIN, LockTicket.create(engine, 100))).toList();
     var join = new SerialCall<>(engine, LockRequests.edit(Arguments.bytes("dead"), joins), 60_000);
     assertEquals(3, join.await().orElseThrow().holders().size());
     engine.close();

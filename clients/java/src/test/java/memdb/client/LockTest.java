@@ -34,6 +34,16 @@ class LockTest extends WithFakeNodes {
   }
 
   @Test
+  void aLeaseRunsOutWhileTheMachineIsSuspended() {
+    connect(1);
+    FencedLock lock = take();
+    suspendedMs.addAndGet(290);
+    assertTrue(lock.isHeld());
+    suspendedMs.addAndGet(20);
+    assertFalse(lock.isHeld());
+  }
+
+  @Test
   void aRenewalPassesTheQueueAndOutlivesALastingLimit() {
     connect(1, builder -> builder.maxInFlight(1));
     FencedLock lock = take();

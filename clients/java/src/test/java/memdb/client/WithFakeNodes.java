@@ -16,6 +16,8 @@ abstract class WithFakeNodes {
   MemDb db;
   AsyncMemDb async;
   Engine engine;
+  /** By so much the wall clock has run further than the monotonic one. */
+  final AtomicLong suspendedMs = new AtomicLong();
   private final AtomicLong nanoseconds = new AtomicLong();
 
   void connect(int nodes) {
@@ -30,6 +32,8 @@ abstract class WithFakeNodes {
   CompletableFuture<MemDb> open(ClientBuilder builder) {
     engine = builder.clock(nanoseconds::get).build();
     engine.loop.latenessMsMax = Double.POSITIVE_INFINITY;
+    long startMs = System.currentTimeMillis();
+    engine.loop.wallClock = () -> startMs + nanoseconds.get() / 1_000_000 + suspendedMs.get();
     db = new MemDb(engine);
     async = db.async();
     return Checks.beside(() -> {

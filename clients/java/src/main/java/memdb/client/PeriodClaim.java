@@ -1,0 +1,62 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+
+/** Claims the present period of a job (docs/design/transactions-and-locks.md#periods). False if it was claimed before. */
+final class PeriodClaim extends Call<Boolean> {
+  static final byte[] KEY_SUFFIX = Arguments.bytes(":period");
+  /** The share of a period by which a claim may come early. */
+  private static final double EARLY_SHARE = 0.25;
+
+  private final byte[] key;
+  private final long periodMs;
+  private final long timeoutMs;
+  private LockTicket ticket;
+  private Call<?> running;
+
+  PeriodClaim(Engine engine, byte[] key, long periodMs, long timeoutMs) {
+    super(engine);
+    this.key = key;
+    this.periodMs = periodMs;
+    this.timeoutMs = timeoutMs;
+  }
+
+  @Override
+  void start() {
+    ticket = LockTicket.create(engine, 2 * periodMs);
+    claim(ticket.atMs(), List.of(), this::onLastClaim);
+  }
+
+  @Override
+  void abort() {
+    running.abortInside();
+  }
+
+  private void onLastClaim(LockTicket last) {
+    if (ticket.hasHolderOf(last)) succeed(true);
+    else if (last.value() == null || !last.value().matches("\\d{1,18}")) fail(LockRequests.noLock(key));
+    else claimAfter(last, Long.parseLong(last.value()) + periodMs);
+  }
+
+  private void claimAfter(LockTicket last, long dueMs) {
+    if (ticket.atMs() < dueMs - EARLY_SHARE * periodMs) {
+      succeed(false);
+      return;
+    }
+    List<LockRequests.Edit> eviction = List.of(new LockRequests.Edit(LockRequests.Verb.EVICT, last.withValue(null)));
+    claim(Math.max(ticket.atMs(), dueMs), eviction, first -> succeed(ticket.hasHolderOf(first)));
+  }
+
+  private void claim(long beginMs, List<LockRequests.Edit> before, Consumer<LockTicket> onFirst) {
+    List<LockRequests.Edit> edits = new ArrayList<>(before);
+    edits.add(new LockRequests.Edit(LockRequests.Verb.TAKE, ticket.withValue(Long.toString(beginMs))));
+    SerialCall<Optional<LockRequests.View>> call = new SerialCall<>(engine, LockRequests.edit(key, edits), timeoutMs);
+    running = call;
+    call.startInside(
+        reply -> reply.ifPresentOrElse(view -> onFirst.accept(view.first()), () -> fail(LockRequests.noLock(key))),
+        this::fail);
+  }
+}

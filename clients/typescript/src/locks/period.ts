@@ -1,0 +1,40 @@
+import { Buffer } from 'node:buffer';
+import { lockTag } from '@memdb/protocol';
+import { checkedKeyBytes } from '../calls/arguments.js';
+import type { Calls } from '../calls/calls.js';
+import { integerOptionInRange } from '../calls/settings.js';
+import type { Key, OperationOptions } from '../options.js';
+import type { ClientPorts } from '../ports.js';
+import { editLine } from './edit-line.js';
+import { type Edit, noLockError, randomId, type Ticket } from './tickets.js';
+
+const [PERIOD_MS_MIN, PERIOD_MS_MAX] = [1000, 366 * 86_400_000];
+/** The share of a period by which a claim may come early. */
+const EARLY_SHARE: number = 1 / 4;
+const KEY_SUFFIX = Buffer.from(':period');
+
+/** Claims the present period of a job (docs/design/transactions-and-locks.md#periods). Returns false if it was claimed before. */
+export async function claimPeriod(
+  calls: Calls,
+  { clock, random }: ClientPorts,
+  name: Key,
+  periodMs: number,
+  options: OperationOptions,
+): Promise<boolean> {
+  integerOptionInRange('periodMs', periodMs ?? 0, 0, PERIOD_MS_MIN, PERIOD_MS_MAX);
+  const key = checkedKeyBytes(calls.prefix.stored(Buffer.concat([checkedKeyBytes(name), KEY_SUFFIX])));
+  const nowMs = Math.floor(clock.wallMs?.() ?? clock.monotonicMs());
+  const holder = randomId(random, 3);
+  const claim = async (beginMs: number, ...before: Edit[]): Promise<Ticket> => {
+    const nonce = randomId(random, 2);
+    const ticket = { holder, nonce, leaseMs: 2 * periodMs, value: `${beginMs}`, tag: lockTag(key), at: nowMs };
+    const { tickets } = await editLine(calls, key, [...before, { verb: 'take', ticket }], options);
+    return tickets[0] as Ticket;
+  };
+  const last = await claim(nowMs);
+  if (last.holder === holder) return true;
+  if (!/^\d+$/.test(`${last.value}`)) throw noLockError(key);
+  const dueMs = Number(last.value) + periodMs;
+  if (nowMs < dueMs - EARLY_SHARE * periodMs) return false;
+  return (await claim(Math.max(nowMs, dueMs), { verb: 'evict', ticket: last })).holder === holder;
+}

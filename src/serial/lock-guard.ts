@@ -1,0 +1,39 @@
+import { byteText, decodeLockLine, isLineOfKey, isLockEdit, Removal } from '@memdb/protocol';
+import { isConditionMet } from '../model/apply-change.js';
+import { beginsLikeLine } from '../storage/index/changed-locks.js';
+import type { Store } from '../storage/store.js';
+import type { ProposalDraft } from './draft.js';
+import type { SerialOperation } from './operation.js';
+
+export interface LockGuardContext {
+  readonly store: Pick<Store, 'applications' | 'changedLocks'>;
+}
+
+/** Whether an operation adds, renews or removes tickets of a lock. Hot path. */
+export function editsLock({ task, change: { value } }: SerialOperation): boolean {
+  return task === 'execute' && isLockEdit(value.bytes, value.view, value.start, value.start + value.length);
+}
+
+/**
+ * Refuses a write that would replace or delete a held lock, and returns whether it has
+ * (docs/design/transactions-and-locks.md#writes-leave-a-lock-alone). Hot path.
+ */
+export function refuseWriteToLock(
+  draft: ProposalDraft,
+  operation: SerialOperation,
+  context: LockGuardContext,
+): boolean {
+  const { head, value } = draft;
+  const { task, key, change } = operation;
+  if (!draft.hasValue || head.hasRoot || head.expiresAtMs !== 0 || task === 'add') return false;
+  if (!beginsLikeLine(value.view, value.start, value.start + value.length) || editsLock(operation)) return false;
+  if (task === 'change' && !isConditionMet(change, head, true, value)) return false;
+  if (!isLineOfKey(decodeLockLine(value.subarray()) ?? [], key.subarray())) return false;
+  const { applications, changedLocks } = context.store;
+  const owner = applications.ownerOf(false, key.view, key.start, key.length);
+  if (owner !== undefined && owner.application.removal !== Removal.none) return false;
+  // This node may have stopped timing the lock, and nothing else would end it if its programs are dead.
+  changedLocks.add(byteText(key.subarray()));
+  operation.result.kind = 'locked';
+  return true;
+}

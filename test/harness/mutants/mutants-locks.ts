@@ -1,0 +1,48 @@
+import type { Mutant } from './mutants.js';
+
+const LOCKS = 'clients/typescript/dist/locks';
+const GUARD = 'dist/src/serial/lock-guard.js';
+
+/** Planted in what keeps a lock with its holder, and in writes that change nothing. */
+export const LOCK_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'lock-deleted-by-change',
+    why: 'A deletion or a new expiry ends a held lock.',
+    workload: 'locks',
+    file: GUARD,
+    find: "task === 'change' && !isConditionMet(change, head, true, value)",
+    replace: "task === 'change'",
+  },
+  {
+    name: 'lock-deleted-by-command',
+    why: 'Every Redis command passes for an edit of the line.',
+    workload: 'locks',
+    file: GUARD,
+    find: '|| editsLock(operation))',
+    replace: "|| task === 'execute')",
+  },
+  {
+    name: 'lock-outlasts-suspension',
+    why: 'A lease counts only on the monotonic clock.',
+    workload: 'locks',
+    file: `${LOCKS}/lease.js`,
+    find: 'Math.min(this.#fromMs, clock.monotonicMs() - wallPassedMs)',
+    replace: 'this.#fromMs',
+  },
+  {
+    name: 'period-claimed-by-last-clock',
+    why: 'A period ends for every program whose clock is ahead of the one that has claimed it.',
+    workload: 'locks',
+    file: `${LOCKS}/period.js`,
+    find: 'nowMs < dueMs - EARLY_SHARE * periodMs',
+    replace: 'nowMs < dueMs - periodMs',
+  },
+  {
+    name: 'absence-not-confirmed',
+    why: 'A proposer that lacks a key fails a condition on it, whatever the other replicas hold.',
+    workload: 'serial',
+    file: 'dist/src/serial/serial-reads.js',
+    find: 'if (content === SerialContent.value || accepted.counter !== 0 || !isSame)',
+    replace: 'if (false)',
+  },
+];
