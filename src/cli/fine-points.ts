@@ -134,7 +134,7 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     An RDB file is read twice, and nothing of a damaged one is stored. In a pipe, damage is noticed only at the end,
     when keys have been stored. Some JSON lines are stored only when the input ends, and counters are slow to import.
 
-    --if-absent may overwrite a key that another client writes at the same moment. With --database, all keys must come
+    --if-absent never replaces a value, and is slower for that. With --database, all keys must come
     from one database. With --app, --atomic has no effect.`,
   compare: `
     It names each key that exists on one side only, or differs in its type, value, expiry or consumer groups, and each

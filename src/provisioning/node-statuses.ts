@@ -39,3 +39,26 @@ export async function readStatuses<Status>(
   await Promise.all([...awaited].map(ask));
   return { statuses: nodes.map((node) => answers.get(node)).filter((status) => status !== undefined), errors };
 }
+
+/**
+ * A clock that shows the time of most nodes, by which values expire. Nodes of 0.8.0 do not report theirs, so with only those it is
+ * this machine's.
+ */
+export async function readClusterClock(
+  client: Client,
+  { timeoutMs, nowMs }: { readonly timeoutMs: number; readonly nowMs: () => number },
+): Promise<() => number> {
+  const ask = async (nodes: readonly { readonly number: number }[]) =>
+    (
+      await readStatuses<{ readonly wallMs?: number }>(
+        client,
+        nodes.map(({ number }) => number),
+        timeoutMs,
+      )
+    ).statuses;
+  // The first answers may have aged while a dead node was awaited.
+  const statuses = await ask(await ask(client.topology?.nodes ?? []));
+  const times = statuses.flatMap(({ wallMs }) => wallMs ?? []).sort((one, other) => one - other);
+  const offsetMs = times.length === 0 ? 0 : times[(times.length - 1) >> 1] - nowMs();
+  return () => nowMs() + offsetMs;
+}

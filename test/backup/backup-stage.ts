@@ -11,6 +11,7 @@ import {
   type RestoreResult,
   restoreApplication,
   restoreBackup,
+  restoreSecrets,
 } from '../../src/backup/restore/restore-backup.js';
 import { type BackUpOptions, type BackUpResult, backUp } from '../../src/backup/take/back-up.js';
 import { addressIn } from '../../src/migrate/key-address.js';
@@ -171,6 +172,14 @@ export class BackupStage {
       ...options,
     };
     return app === undefined ? restoreBackup(source, all) : restoreApplication(app, source, all, partOfApp);
+  }
+
+  /** Gives applications the secrets of the bucket's newest restore point back. */
+  async restoreSecrets(client: Client, app: string | undefined): Promise<string[]> {
+    const history = await History.require(this.target());
+    const [manifest, shared] = [await history.choose(undefined), this.#shared()];
+    const source: BackupSource = { manifest, open: (work) => withLocalBackup(history, manifest, shared, work) };
+    return restoreSecrets(source, app, { ...shared, client, pause: (ms) => this.pause(ms) });
   }
 
   restore(options: StageRestore = {}): Promise<RestoreResult> {

@@ -31,7 +31,8 @@ staged(
   async (t, stage) => {
     const access = await backUpAndRemove(stage);
     const [client, operator] = [stage.adminClient(), operatorOf(stage)];
-    const restore = (options = {}): Promise<RestoreResult> => stage.beginRestore({ app: 'shop', client, ...options });
+    const restore = (options = {}): Promise<RestoreResult> =>
+      stage.beginRestore({ app: 'shop', client, keepsSecrets: true, ...options });
     await client.ready();
 
     await t.throwsAsync(restore({ limits: { keyBytes: 4, valueBytes: 4, elementBytes: 4 } }), {
@@ -54,6 +55,72 @@ staged(
     t.is(await db.counter('ids').add(1n, { consistency: 'serial' }), 1001n);
     t.deepEqual([await db.get('order:199'), await db.atomic(1).get('job')], ['paid', 'open']);
     t.like(await operator.show('shop'), { state: 'active', limitBytes: 2 ** 20 });
+  },
+);
+
+for (const app of ['shop', undefined])
+  staged(`a restore of ${app ?? 'all'} revives no secret, until that is asked for afterwards`, {}, async (t, stage) => {
+    const revoked = await backUpAndRemove(stage);
+    const [client, operator] = [stage.adminClient(), operatorOf(stage)];
+    await operator.registry.until(({ newest }) => newest.all.length === 0, 120_000);
+    const onWriting = (): void => void t.regex(`${stage.warnings}`, /shop gets a new secret/);
+    t.like(await stage.beginRestore({ client, onWriting, ...(app && { app }) }), { newSecrets: ['shop'] });
+    await t.throwsAsync(clientOf(stage, revoked).get('order:1'), { message: /did not prove that it knows key/ });
+    const renewed = await operator.show('shop');
+    t.is(await clientOf(stage, renewed).atomic(1).get('job'), 'open');
+
+    t.like(await stage.beginRestore({ client, existing: 'merge', app: 'shop' }), { newSecrets: [] });
+    await clientOf(stage, renewed).delete('order:2');
+    t.deepEqual(await stage.restoreSecrets(client, app), ['shop']);
+    t.deepEqual(
+      await clientOf(stage, revoked)
+        .getMany(['order:1', 'order:2'])
+        .then((all) => all.map(({ value }) => value)),
+      ['paid', undefined],
+    );
+    await t.throwsAsync(clientOf(stage, renewed).get('order:1'), { message: /did not prove that it knows key/ });
+
+    // A secret that a rotation has made is not taken for that of a restore.
+    await operator.rotate('shop');
+    await operator.finishRotation('shop');
+    t.deepEqual(await stage.restoreSecrets(client, app), []);
+    await stage.beginRestore({ client, existing: 'overwrite', keepsSecrets: true, ...(app && { app }) });
+    t.is(await clientOf(stage, revoked).get('order:2'), 'paid');
+  });
+
+staged('a restore judges expiry by the clocks of the nodes, not by its own', { nodes: 3 }, async (t, stage) => {
+  await stage.db.set('session', 'open', { ttlMs: 60_000 });
+  await stage.beginBackup();
+  await stage.db.delete('session');
+  stage.world.clock('operator').jumpWall(3_600_000);
+  t.like(await stage.beginRestore(), { written: 1, expired: 0, shortfalls: [] });
+  t.is(await stage.db.get('session'), 'open');
+});
+
+staged(
+  'a merge replaces no value that is written just after it has found the key absent',
+  { nodes: 3 },
+  async (t, stage) => {
+    const { db } = stage;
+    await Promise.all([db.set('string', 'old'), db.set('other', 'old'), stage.call(0, 'rpush', 'list', 'old')]);
+    await stage.call(0, 'rpush', 'other-list', 'old');
+    await stage.beginBackup();
+    for (const key of ['string', 'other', 'list', 'other-list']) await stage.call(0, 'del', key);
+    const pending = new Set<string>();
+    const relayCommands: Client['relayCommands'] = async (key, commands, isWrite, options) => {
+      if (isWrite && pending.delete(`${Buffer.from(key)}`)) await db.set(key, 'new');
+      return db.relayCommands(key, commands, isWrite, options);
+    };
+    const client = new Proxy(db, {
+      get: (_, name: keyof Client) => {
+        const member = name === 'relayCommands' ? relayCommands : db[name];
+        return typeof member === 'function' ? member.bind(db) : member;
+      },
+    });
+    const onWriting = (): void => void pending.add('string').add('list');
+    t.like(await stage.beginRestore({ client, existing: 'merge', onWriting }), { written: 2, kept: 2 });
+    t.deepEqual([await db.get('string'), await db.get('list'), await db.get('other')], ['new', 'new', 'old']);
+    t.is(await stage.call(0, 'llen', 'other-list'), 1);
   },
 );
 

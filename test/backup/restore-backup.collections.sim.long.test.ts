@@ -192,15 +192,16 @@ test('an atomic database refuses its clients until a restore has written all its
   await from.runIn(16, 'pexpire', 'brief', '50000');
   await from.backup();
   const { brief, ...whole } = await from.contents(16);
-  const later = { nowMs: () => (brief as number[])[1] };
+  t.truthy(brief);
 
   const to = await running(12, { nodes: 1 });
+  to.world.run(from.world.nowMs + 50_000);
   const interruptedAfter = async (count: number): Promise<void> => {
     let requests = 0;
     const relayCommands: Client['relayCommands'] = (...given) =>
       ++requests > count ? Promise.reject(new MemDbError('client-closed', 'killed')) : to.db.relayCommands(...given);
     const client = withRelay(to.db, relayCommands);
-    await t.throwsAsync(to.restore(from.disk, { ...later, client, existing: 'overwrite' }), { message: 'killed' });
+    await t.throwsAsync(to.restore(from.disk, { client, existing: 'overwrite' }), { message: 'killed' });
     for (const words of [['get', 'lock'], ['set', 'a', 'b'], ['dbsize']])
       t.regex(((await to.runIn(16, ...words)) as { error: string }).error, /^LOADING .*restore --merge/);
   };
@@ -209,14 +210,14 @@ test('an atomic database refuses its clients until a restore has written all its
   const { keys, torn, shortfalls } = await to.restore(to.disk, { client: undefined });
   t.deepEqual([keys, torn], [0, 1]);
   t.regex(shortfalls.join(), /^atomic database 16 is left out/);
-  t.like(await to.restore(from.disk, { ...later, existing: 'merge' }), { keys: 6, written: 6, expired: 1 });
+  t.like(await to.restore(from.disk, { existing: 'merge' }), { keys: 6, written: 6, expired: 1 });
   t.deepEqual(await to.contents(16), whole);
 
   await to.runIn(16, 'rename', 'job', 'its own');
   const own = await to.contents(16);
-  t.like(await to.restore(from.disk, { ...later, existing: 'merge' }), { written: 0, databasesKept: [16] });
+  t.like(await to.restore(from.disk, { existing: 'merge' }), { written: 0, databasesKept: [16] });
   t.deepEqual(await to.contents(16), own);
-  t.like(await to.restore(from.disk, { ...later, existing: 'overwrite' }), { written: 6 });
+  t.like(await to.restore(from.disk, { existing: 'overwrite' }), { written: 6 });
   t.deepEqual(await to.contents(16), whole);
 
   await interruptedAfter(1);
@@ -227,7 +228,7 @@ test('an atomic database refuses its clients until a restore has written all its
     if (++requests === 3) await to.db.delete(databaseKeyPrefix(16));
     return to.db.relayCommands(...given);
   };
-  const flushed = to.restore(from.disk, { ...later, client: withRelay(to.db, relayCommands), existing: 'overwrite' });
+  const flushed = to.restore(from.disk, { client: withRelay(to.db, relayCommands), existing: 'overwrite' });
   await t.throwsAsync(flushed, { message: /^database 16 is not restored.*flush/ });
   t.deepEqual(await to.contents(16), {});
 });

@@ -203,7 +203,10 @@ test.serial(
     await from.backup();
     const target = from.target();
     t.regex((await to.restore({ target })).shortfalls[0], /admin key/);
-    t.deepEqual((await to.restore({ target, existing: 'merge', client: await to.admin() })).shortfalls, []);
+    t.deepEqual(
+      (await to.restore({ target, existing: 'merge', client: await to.admin(), keepsSecrets: true })).shortfalls,
+      [],
+    );
     t.is(await to.settle(clientOf(to, access).atomic().get('a')), 'v');
     await taken.settle(operatorOf(taken).create('blog', SMALL));
     await t.throwsAsync(taken.restore({ target }), { message: /application blog has other databases/ });
@@ -272,7 +275,7 @@ test.serial(
     const onWriting = (): void => {
       whenWriting = to.cluster.topology as WireTopology;
     };
-    t.like(await to.restore({ target: from.target(), client: await to.admin(), onWriting }), {
+    t.like(await to.restore({ target: from.target(), client: await to.admin(), onWriting, keepsSecrets: true }), {
       shortfalls: [],
       written: 120,
     });

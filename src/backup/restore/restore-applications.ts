@@ -23,6 +23,7 @@ import type { BackupContents } from '../contents/backup-contents.js';
 import { BackupLogs } from '../contents/backup-logs.js';
 import type { ApplicationPart, RestorePart } from '../contents/restore-part.js';
 import type { LocalBackup } from '../local-backup.js';
+import { type SecretOptions, withChosenSecrets } from './restore-secrets.js';
 
 /** How long a restore waits for the end of a removal, while all nodes answer. */
 const REMOVAL_WAIT_MS = 120_000;
@@ -35,7 +36,7 @@ interface ApplicationOptions extends RegistryOptions {
 /** The applications that a restore must enter. Throws `CliError` if it would give the data of one application to another. */
 export async function planApplications(
   { logs, atomicDatabases }: BackupContents,
-  options: ApplicationOptions & { readonly part: RestorePart },
+  options: ApplicationOptions & SecretOptions & { readonly part: RestorePart },
 ): Promise<WireApplication[]> {
   const { part } = options;
   if (part.application !== undefined) {
@@ -43,15 +44,13 @@ export async function planApplications(
     requireWhole(part.application.saved.name, logs);
     requireDatabases(part, targets);
     await requireUnchanged(part.application, targets, options);
-    return toOpen(part.application);
+    const { saved, first, held } = part.application;
+    return withChosenSecrets([{ ...saved, first, count: (held ?? saved).count }], held ? [held] : [], options);
   }
   const saved = logs.topology?.applications?.all.map(withoutShrinking) ?? [];
   const targets = atomicDatabases.map(({ target }) => target);
   const { present, rival } = await findRival(saved, targets, options);
-  if (rival === undefined)
-    return (part.isWhole ? saved : []).filter(
-      (one) => !present.some((held) => isSame(one, held) && !isRestoring(held)),
-    );
+  if (rival === undefined) return withChosenSecrets(part.isWhole ? saved : [], present, options);
   const message = `nothing is restored, because the application ${rival.name} has other databases than in the backup, or is being removed. Restore each application with --app, and other databases with --database and --as`;
   throw new CliError('cluster-not-empty', ExitCode.failed, message);
 }
@@ -112,10 +111,6 @@ function requireWhole(name: string, { topology }: BackupLogs): void {
   const doing = saved.removal === Removal.none ? 'restored' : 'removed';
   const message = `nothing is restored, because ${name} was being ${doing} during this backup, which may lack any of its data. Choose another restore point with --at`;
   throw new CliError('nothing-to-restore', ExitCode.failed, message);
-}
-
-function toOpen({ saved, first, held }: ApplicationPart): WireApplication[] {
-  return held === undefined || isRestoring(held) ? [{ ...saved, first, count: (held ?? saved).count }] : [];
 }
 
 /**
@@ -186,7 +181,7 @@ export async function restoreApplications(
         ...saved,
         removal: Math.min(saved.removal, Removal.revoked),
       }));
-      if (saved.removal === Removal.none) warnOfSecrets(saved, newest.rootDigest, options);
+      if (saved.removal === Removal.none) warnIfClosed(saved, newest.rootDigest, options);
     } catch (error) {
       if (!(error instanceof MemDbError)) throw error;
       const names = applications.slice(at).map(({ name }) => name);
@@ -255,21 +250,12 @@ export function requireDatabases(part: RestorePart, targets: readonly number[]):
   throw new CliError('limit-exceeded', ExitCode.failed, message);
 }
 
-function warnOfSecrets(
-  saved: WireApplication,
-  rootDigest: string | undefined,
-  { onWarning }: ApplicationOptions,
-): void {
+function warnIfClosed(saved: WireApplication, rootDigest: string | undefined, { onWarning }: ApplicationOptions): void {
   const { name } = saved;
-  if (isRestoring(saved)) {
+  if (isRestoring(saved))
     onWarning(
       `the application ${name} was being restored during this backup, and stays closed. Restore it from another restore point with --app ${name} --overwrite`,
     );
-    return;
-  }
-  onWarning(
-    rootDigest === undefined
-      ? `the application ${name} is back, but cannot connect until the keys file has its key of role "apps"`
-      : `the application ${name} is back. With the same key of role "apps" it has the secrets of the backup, even revoked ones`,
-  );
+  else if (rootDigest === undefined)
+    onWarning(`the application ${name} is back, but cannot connect until the keys file has its key of role "apps"`);
 }

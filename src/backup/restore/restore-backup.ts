@@ -8,7 +8,9 @@ import { exceededLimit } from '../../migrate/target/size-limits.js';
 import type { DatabaseOwners } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { SizeLimits } from '../../model/long-commands.js';
+import { ApplicationRegistry, type RegistryOptions } from '../../provisioning/application-registry.js';
 import { requireAllPartitions } from '../../provisioning/away-nodes.js';
+import { readClusterClock } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { BackupManifest } from '../backup-manifest.js';
@@ -29,6 +31,7 @@ import {
 } from './restore-applications.js';
 import { requireNoCounters } from './restore-counters.js';
 import { RestoreMarkers } from './restore-markers.js';
+import { bringSecretsBack, isOpen } from './restore-secrets.js';
 import { settingsOf } from './restore-settings.js';
 import {
   NOTHING_WRITTEN,
@@ -52,6 +55,8 @@ export interface RestoreOptions extends Omit<WriterOptions, 'client' | 'part'>, 
   /** Restores what is left of a damaged backup, even if acknowledged writes may be lost, and skips keys beyond `limits`. */
   readonly allowsLoss?: boolean | undefined;
   readonly skipsSizeCheck?: boolean | undefined;
+  /** Applications get the secrets of the backup, even revoked ones. */
+  readonly keepsSecrets?: boolean | undefined;
   /** Gets the empty atomic databases that have turned `LOADING`, before the backup is read. */
   readonly onReserved?: (databases: readonly number[], owners: DatabaseOwners) => void;
   /** Called once all checks have passed, before the first key is changed. */
@@ -63,6 +68,8 @@ export interface RestoreResult extends BackupCounts, Written {
   readonly damagedNodes: readonly number[];
   /** The cluster's settings in the backup; none for a part. */
   readonly settings: readonly WireSetting[];
+  /** The applications that have got a new secret. */
+  readonly newSecrets: readonly string[];
 }
 
 /**
@@ -78,11 +85,11 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
   if (client === undefined) {
     // Placing the keys shows a name that the other database cannot have.
     const onEntry = part.isMoved ? (): void => {} : undefined;
-    return source.open(async (backup) => resultOf(readContents(backup, given, onEntry), part, NOTHING_WRITTEN));
+    return source.open(async (backup) => resultOf(readContents(backup, given, onEntry), part, NOTHING_WRITTEN, []));
   }
-  const options = { ...given, client, part };
   const { cluster, begun, keys = {}, applications = [] } = source.manifest;
   if (!isAtomicDatabase(part.database ?? 0)) await requireAllPartitions(client, 'nothing is restored');
+  const options = { ...given, client, part, nowMs: await readClusterClock(client, given) };
   if (existing === 'refuse') await requireEmpty(client, part, timeoutMs);
   const absent = part.application?.held === undefined ? part.application : undefined;
   // The databases of an application are not marked before they are its own.
@@ -107,13 +114,29 @@ export async function restoreBackup(source: BackupSource, given: RestoreOptions)
       if (absent !== undefined) await reserveApplication(absent, options);
       isWriting = true;
       options.onWriting?.();
-      return resultOf(plan.contents, part, await new RestoreWriter(plan, options).run());
+      const written = await new RestoreWriter(plan, options).run();
+      const renewed = given.keepsSecrets ? [] : plan.applications.filter(isOpen).map(({ name }) => name);
+      return resultOf(plan.contents, part, written, renewed);
     });
   } catch (error) {
     if (!isWriting)
       await markers.cancel().catch(() => options.onWarning('some atomic databases stay LOADING; go on with --merge'));
     throw error;
   }
+}
+
+/**
+ * After a restore that has given applications new secrets, gives them those of the backup, and writes no key. Returns their
+ * names, which are none if there has been no such restore.
+ */
+export async function restoreSecrets(
+  source: BackupSource,
+  name: string | undefined,
+  options: RegistryOptions,
+): Promise<string[]> {
+  const present = (await new ApplicationRegistry(options).tryRead())?.newest.all ?? [];
+  if (!present.some((one) => isOpen(one) && one.name === (name ?? one.name))) return [];
+  return source.open((backup) => bringSecretsBack(backup, name, options));
 }
 
 /** Restores one application, or the part of it that `chosen` names. */
@@ -247,12 +270,18 @@ function requireWithin(limits: SizeLimits | undefined, entry: KeyEntry, part: Re
   throw new CliError('limit-exceeded', ExitCode.failed, message);
 }
 
-function resultOf({ counts, logs, torn }: BackupContents, part: RestorePart, written: Written): RestoreResult {
+function resultOf(
+  { counts, logs, torn }: BackupContents,
+  part: RestorePart,
+  written: Written,
+  newSecrets: readonly string[],
+): RestoreResult {
   const loss = logs.damage?.lossIn(part.database);
   const damaged = loss === undefined ? [] : [`the backup is damaged, so ${loss}`];
   return {
     ...counts,
     ...written,
+    newSecrets,
     damagedNodes: logs.damage?.nodes ?? [],
     settings: part.isWhole ? settingsOf(logs) : [],
     shortfalls: [

@@ -5,8 +5,9 @@ import { parseKeys } from '../../config/key-ring.js';
 import { savedText } from '../../config/saved-text.js';
 import { isSameSecret } from '../../model/same-secret.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
-import { Applications } from '../../provisioning/applications.js';
+import { Applications, type WithUrls } from '../../provisioning/applications.js';
 import type { CliIo } from '../../terminal/cli-io.js';
+import { shellWord } from '../../terminal/text-table.js';
 import { defaultDataDirectory, keysFileName } from './cluster-file.js';
 import { readInstalledNode } from './installed-node.js';
 
@@ -29,4 +30,9 @@ export function applicationsAt(url: string, client: Client, io: CliIo, timeoutMs
     nowMs: () => io.nowMs(),
     pause: (ms) => io.pause(ms),
   });
+}
+
+/** The URLs of an application, as lines of an environment file. */
+export function urlLines({ clientUrl, redisUrl }: Pick<WithUrls, 'clientUrl' | 'redisUrl'>): string {
+  return `MEMDB_URL=${shellWord(clientUrl)}\n${redisUrl === null ? '' : `REDIS_URL=${shellWord(redisUrl)}\n`}`;
 }

@@ -13,8 +13,8 @@ import {
 import { singleNodeAdvice } from '../../provisioning/redis-url.js';
 import { spareRoomText } from '../../provisioning/spare-room.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { shellWord, textTable } from '../../terminal/text-table.js';
-import { applicationsAt } from '../cluster/application-access.js';
+import { textTable } from '../../terminal/text-table.js';
+import { applicationsAt, urlLines } from '../cluster/application-access.js';
 import { addDataOptions, type DataOptions, findCluster, withAdmin } from '../cluster/connection.js';
 import { type CliContext, confirm, makeProgressPrinter } from '../context/cli-context.js';
 
@@ -146,13 +146,8 @@ function oldConnectionsText({ oldConnections = [] }: Described, heading: string)
 }
 
 async function printUrls(shown: WithUrls, { registry }: Applications, context: CliContext): Promise<void> {
-  const { clientUrl, redisUrl } = shown;
-  if (redisUrl === null) shown.warnings.push('there is no URL for Redis clients, since redis.listen is "off"');
-  print(
-    shown,
-    `MEMDB_URL=${shellWord(clientUrl)}\n${redisUrl === null ? '' : `REDIS_URL=${shellWord(redisUrl)}\n`}`,
-    context,
-  );
+  if (shown.redisUrl === null) shown.warnings.push('there is no URL for Redis clients, since redis.listen is "off"');
+  print(shown, urlLines(shown), context);
   if (context.report.json) return;
   // The URLs are out, so a failure here must not fail the command.
   const view = await registry.read().catch(() => undefined);

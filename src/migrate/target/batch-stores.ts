@@ -42,7 +42,7 @@ export class PlainStore implements BatchStore<StringEntry> {
     );
   }
 
-  async write(items: readonly StringEntry[]): Promise<(Error | undefined)[]> {
+  async write(items: readonly StringEntry[]): Promise<ItemOutcome[]> {
     const { client, timeoutMs, onRepeated } = this.#options;
     const lasting = items.filter(({ expiresAtMs }) => expiresAtMs === undefined);
     const expiring = items.filter(({ expiresAtMs }) => expiresAtMs !== undefined);
@@ -75,24 +75,33 @@ export class PlainStore implements BatchStore<StringEntry> {
   }
 }
 
-/** The same strings as serial writes. That is slower, but a write of unknown outcome cannot take effect much later. */
+/**
+ * The same strings as serial writes. That is slower, but a write of unknown outcome cannot take effect much later, and a write can
+ * depend on its key being absent.
+ */
 export class SerialStore extends PlainStore {
   override readonly batchItems: number = 256;
   override readonly batchesInFlight: number = 8;
   readonly #commands: KeyCommands;
-  readonly #nowMs: () => number;
+  readonly #options: WriteOptions;
 
   constructor(commands: KeyCommands, options: WriteOptions) {
     super(options);
     this.#commands = commands;
-    this.#nowMs = options.nowMs;
+    this.#options = options;
   }
 
-  override async write(items: readonly StringEntry[]): Promise<(Error | undefined)[]> {
-    const results = await Promise.allSettled(
-      items.map((item) => this.#commands.writeString(item.key, replaceCommands(item, this.#nowMs()))),
+  override write(items: readonly StringEntry[]): Promise<ItemOutcome[]> {
+    const { keepsExisting, nowMs } = this.#options;
+    return Promise.all(
+      items.map((item) => {
+        const [set] = replaceCommands(item, nowMs());
+        return this.#commands.writeString(item.key, [keepsExisting ? [...set, 'nx'] : set]).then(
+          ([reply]) => (reply === null ? 'kept' : undefined),
+          (error: Error) => error,
+        );
+      }),
     );
-    return results.map((result) => (result.status === 'rejected' ? result.reason : undefined));
   }
 }
 

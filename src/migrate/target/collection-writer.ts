@@ -1,6 +1,9 @@
+import { MemDbError } from '@memdb/client';
+import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { latin1 } from '../../terminal/value-text.js';
 import { type CollectionPart, follows } from '../collection-part.js';
 import { idOf, type KeyAddress } from '../key-address.js';
+import type { Words } from '../replies.js';
 import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 import { isTooLarge, type KeyCommands } from './key-commands.js';
 import { isPassing, ReplyLost } from './settled-relay.js';
@@ -130,10 +133,26 @@ export class CollectionWriter {
     return keepsExisting && withRetries(() => client.contains(key, { timeoutMs, consistency: 'quorum' }));
   }
 
-  /** Returns false, and changes nothing, if the elements are too many for one request. */
-  async #writeInOneTransaction(part: CollectionPart, attempt = 1): Promise<boolean> {
+  /** The guard that holds while a key of the databases 0 to 15 stays absent; undefined if it exists. */
+  async #guardOfAbsent(key: Uint8Array): Promise<Words | undefined> {
+    const { client, timeoutMs } = this.#options;
     try {
-      await this.#commands.write(part.key, replaceCommands(part, this.#options.nowMs()));
+      const { bytes, stamp } = await withRetries(() => client.getVersion(key, { timeoutMs, consistency: 'serial' }));
+      return bytes === undefined ? [UNCHANGED, stamp.counter, stamp.node, 0] : undefined;
+    } catch (error) {
+      if (error instanceof MemDbError && error.code === 'wrong-type') return undefined;
+      throw error;
+    }
+  }
+
+  /** Returns false, and changes nothing, if the elements are too many for one request, or a key that must be kept has changed. */
+  async #writeInOneTransaction(part: CollectionPart, attempt = 1): Promise<boolean> {
+    const { keepsExisting, nowMs } = this.#options;
+    try {
+      const guard = keepsExisting ? await this.#guardOfAbsent(part.key) : undefined;
+      if (keepsExisting && guard === undefined) return false;
+      const replies = await this.#commands.writeIf(guard, part.key, replaceCommands(part, nowMs()));
+      if (replies.length === 0) return attempt < ATTEMPTS_MAX && (await this.#writeInOneTransaction(part, attempt + 1));
       return true;
     } catch (error) {
       if (isTooLarge(error)) return false;

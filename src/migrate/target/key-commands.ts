@@ -72,6 +72,11 @@ export class KeyCommands {
     return orThrow(await this.attempt(key, withKey(key, commands), true, isIndivisible));
   }
 
+  /** Like `write`, behind a `memdb.unchanged` if there is one. It returns no reply if that does not hold. */
+  async writeIf(guard: Words | undefined, key: Uint8Array, commands: readonly KeyCommand[]): Promise<RespValue[]> {
+    return orThrow(await this.attempt(key, [...(guard ? [guard] : []), ...withKey(key, commands)], true));
+  }
+
   /** Like an indivisible `write`, for a string that the policy `lru` may evict as if a plain write had made it. */
   async writeString(key: Uint8Array, commands: readonly KeyCommand[]): Promise<RespValue[]> {
     const replies = await this.attempt(key, [...withKey(key, commands), [PLAIN_WRITE_MARK]], true, true);

@@ -40,7 +40,7 @@ export async function restoreIntoNewCluster(
   const { shortfalls } = await settle(
     restoreBackup(
       { manifest, open: (work) => withLocalBackup(history, manifest, reading, work) },
-      { ...reading, client, existing: 'refuse' },
+      { ...reading, client, existing: 'refuse', keepsSecrets: true },
     ),
   );
   await settle(client.close());

@@ -243,7 +243,7 @@ class Run extends ClientRun {
       const { shortfalls } = await this.#site.asAdmin((client) =>
         restoreBackup(
           { manifest, open: (work) => withLocalBackup(history, manifest, options, work) },
-          { ...options, client, existing },
+          { ...options, client, existing, keepsSecrets: true },
         ),
       );
       return shortfalls.join('; ') || undefined;
