@@ -20,7 +20,7 @@ export interface WireApplication {
   /** A random UUID for each valid secret, the newest last. There are two during a rotation, and none during a removal. */
   readonly salts: readonly string[];
   readonly removal: number;
-  /** Set while it gives back the databases after its first `count`. Only from format 7 on. */
+  /** Set while it gives back the databases after its first `count`. */
   readonly shrinking?: { readonly count: number; readonly stage: 'closing' | 'checking' };
 }
 
@@ -64,7 +64,7 @@ export interface KeyWithRange {
 export interface ApplicationsReport extends WireApplications {
   /** By name: the bytes that count against the limit. */
   readonly usedBytes: Readonly<Record<string, number>>;
-  /** By name, for those near their limit or at it: the share of that which no eviction frees. Release 0.6.0 does not say. */
+  /** By name, for those near their limit or at it: the share of that which no eviction frees. */
   readonly nearLimit?: Readonly<Record<string, number>> | undefined;
   /** The applications under removal of which this node holds no value. */
   readonly emptied: readonly string[];
@@ -74,13 +74,13 @@ export interface ApplicationsReport extends WireApplications {
   readonly granted: {
     readonly databases: readonly number[];
     readonly names: readonly string[];
-    /** Release 0.6.0 says neither. The names are those of the access keys without a range. */
+    /** The names are those of the access keys without a range. */
     readonly ranges?: readonly KeyWithRange[];
     readonly leaderlessNames?: readonly string[];
   };
   /** Where Redis clients reach this node. */
   readonly redis?: { readonly host: string; readonly port: number; readonly isEncrypted: boolean } | undefined;
-  /** Its other ports for Redis clients, as "host:port", and the name that sentinels are asked for. Release 0.6.0 does not say. */
+  /** Its other ports for Redis clients, as "host:port", and the name that sentinels are asked for. */
   readonly redisPorts?:
     | {
         readonly name: string;

@@ -42,7 +42,7 @@ export interface SerialWatermark {
   readonly counter: number;
   /** The highest sequence number among the operation ids that the purged keys had kept to deduplicate retries. */
   readonly forgotten: number;
-  /** Whether the replicas have compared their counters too, so that the watermark covers those. It needs cluster format 6. */
+  /** Whether the replicas have compared their counters too, so that the watermark covers those. */
   readonly coversCounters?: true;
 }
 

@@ -24,11 +24,11 @@ export type WireRequest =
   | { readonly kind: 'weigh'; readonly node: number; readonly weight: number }
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number }
-  /** Moves the partitions into copysets. Only from format 6 on. */
+  /** Moves the partitions into copysets. */
   | { readonly kind: 'rebalance' }
   /** Sets a cluster-wide setting. Without a value it is removed, and each node's own configuration applies again. */
   | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined }
-  /** Puts `next` in the place of the application `name`, if the applications are still at `revision`. Only from format 6 on. */
+  /** Puts `next` in the place of the application `name`, if the applications are still at `revision`. */
   | {
       readonly kind: 'application';
       readonly revision: number;

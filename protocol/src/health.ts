@@ -42,8 +42,6 @@ export interface PurgeBlock {
 export interface KeysReport {
   /** The same for two nodes exactly if they have the same keys with the same rights, in any order. */
   readonly digest: string;
-  /** Whether a key is restricted, or has the role `viewer`. Earlier releases cannot load such a file. */
-  readonly hasRights: boolean;
 }
 
 /** Part of a node's `status` reply, present if it encrypts its log. */
@@ -70,7 +68,7 @@ export interface NodeHealth {
   /** The node's usage of its resource limits; empty if its release is too old to report them. */
   readonly limits: readonly LimitReport[];
   readonly release?: string | undefined;
-  /** The cluster format versions that the node supports. Undefined for release 0.1.0, which supports only format 1. */
+  /** The cluster format versions that the node supports. */
   readonly formats?: NodeFormats | undefined;
   readonly purgeBlock?: PurgeBlock | undefined;
   /** For how long the running sync of its log has taken, if that is so long that the disk counts as hung. */
@@ -326,27 +324,21 @@ function blockedUpgradeWarnings(topology: WireTopology, nodes: ReadonlyMap<numbe
     if (reason !== undefined) byReason.set(reason, [...(byReason.get(reason) ?? []), number]);
   }
   const holders = [...byReason].map(([reason, numbers]) => `${formatNodeList(numbers)} (${reason})`).join(', ');
-  const cost = format === 1 ? ', in which upgraded nodes purge no deletions' : '';
   const why = holders === '' ? 'it switches once a node reaches all others' : `the switch is held back by ${holders}`;
-  return [`the cluster still has format ${format}${cost}; ${why}`];
+  return [`the cluster still has format ${format}; ${why}`];
 }
 
-/** Warnings that name the nodes whose keys differ from those of most nodes, and those that cannot enforce rights. */
+/** Warnings that name the nodes whose keys differ from those of most nodes. */
 function differentKeysWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const byDigest = new Map<string | undefined, number[]>();
   for (const [node, { keysFile }] of nodes)
     byDigest.set(keysFile?.digest, [...(byDigest.get(keysFile?.digest) ?? []), node]);
-  const older = byDigest.get(undefined);
   byDigest.delete(undefined);
   const [most, ...others] = [...byDigest.values()].sort((one, other) => other.length - one.length);
-  const warnings = others.map(
+  return others.map(
     (group) =>
       `${formatNodeList(group)}: the keys differ from those of ${formatNodeList(most)}; give all nodes the same keys file, and look for reload-failed in their logs`,
   );
-  if (older === undefined || ![...nodes.values()].some(({ keysFile }) => keysFile?.hasRights)) return warnings;
-  const why =
-    'an earlier release cannot load a keys file with rights, and lets each client key do everything; upgrade it';
-  return [...warnings, `${formatNodeList(older)}: the keys differ, since ${why}`];
 }
 
 /** Warnings while only some nodes encrypt their logs, or with different keys, and while the last backup is not encrypted. */

@@ -136,7 +136,7 @@ export interface UsagePage {
   /** The bytes of deleted and expired keys that wait for their purge. */
   readonly deletedBytes: number;
   readonly atomicDatabases: readonly number[];
-  /** The records in the whole partition, whatever was asked for. Absent for an atomic database, and from release 0.5.0. */
+  /** The records in the whole partition, whatever was asked for. Absent for an atomic database. */
   readonly records?: number;
   /** Where the next page begins, with `after` in base64; absent after the last page. */
   readonly next?: { readonly position: number; readonly after: string } | undefined;

@@ -18,7 +18,7 @@ export interface LagReport {
   readonly zones: readonly { readonly zone: string; readonly seconds: number }[];
   /** By member: the seconds since its last answer. One that has not answered since this node started is absent. */
   readonly heard: Readonly<Record<number, number>>;
-  /** By member: the seconds since the time up to which this node has all of its writes. Releases before 0.7.0 leave it out. */
+  /** By member: the seconds since the time up to which this node has all of its writes. */
   readonly inStep?: Readonly<Record<number, number>>;
   /** The seconds since this node last had a majority and was caught up; null if it has not been since its start. */
   readonly behindSeconds: number | null;

@@ -53,7 +53,7 @@ export interface ScanEntry {
    * was based on, whose timestamp is in `stamp`.
    */
   readonly isOpening?: true;
-  /** Of a counter, from cluster format 6 on: which of its records the replica holds. */
+  /** Of a counter: which of its records the replica holds. */
   readonly records?: Uint8Array;
   readonly stamp: WireStamp;
 }

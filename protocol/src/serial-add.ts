@@ -18,7 +18,7 @@ export interface SerialAdd {
   readonly amount: bigint;
   /** The operation id, by which retries are deduplicated; undefined to let the coordinator choose one. */
   readonly id: OperationId | undefined;
-  /** The sender's earlier operations whose ids the counter may forget. It needs an `id`, and cluster format 8. */
+  /** The sender's earlier operations whose ids the counter may forget. It needs an `id`. */
   readonly answered?: AnsweredRange | undefined;
   /** Whether this is a retry, so that an earlier attempt of the request may have arrived. */
   readonly isRepeated: boolean;

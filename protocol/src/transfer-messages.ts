@@ -60,7 +60,7 @@ export interface TransferPlace {
 }
 
 export interface TransferPageRequest extends TransferPlace {
-  /** Requests only the keys' Paxos promises instead of all records. Needs `Feature.promises`. */
+  /** Requests only the keys' Paxos promises instead of all records. */
   readonly isPromises?: boolean;
 }
 
@@ -82,7 +82,7 @@ export interface TransferProgress {
   readonly bytesTaken: number;
   /** The node has handed over everything that it held as a former replica. */
   readonly isDrained: boolean;
-  /** The epoch waits for connections to the joining nodes, and this node lacks one. Only from format 4 on. */
+  /** The epoch waits for connections to the joining nodes, and this node lacks one. */
   readonly isConnecting?: boolean;
 }
 

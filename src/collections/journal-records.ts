@@ -24,7 +24,7 @@ interface Cut {
 
 /** The records that a journal has got since the last round (docs/design/log-format.md#journals). Hot path. */
 export class JournalRecords extends ByteWriter {
-  /** Writes long values as pages at once. Undefined in a cluster format whose journals must hold the values themselves. */
+  /** Writes long values as pages at once. Without it, the journal holds the values themselves. */
   writer: PageWriter | undefined = undefined;
   /** The bytes of those pages. */
   valueBytes = 0;

@@ -65,30 +65,3 @@ export function runSlice<Result>(sliced: Sliced<Result>, work: Work, fuel: numbe
   while (!step.done && work.spent < end) step = sliced.next();
   return step;
 }
-
-const SORTED_AT_ONCE = 128;
-const COMPARISON_COST = 10;
-
-/** Sorts in slices. Items that are nearly in order take few comparisons. */
-export function* sorted<Item>(
-  items: readonly Item[],
-  compare: (one: Item, other: Item) => number,
-  work: Work,
-): Sliced<Item[]> {
-  if (items.length <= SORTED_AT_ONCE) {
-    work.spent += items.length * Math.log2(SORTED_AT_ONCE) * COMPARISON_COST;
-    return items.toSorted(compare);
-  }
-  const left = yield* sorted(items.slice(0, items.length >>> 1), compare, work);
-  const right = yield* sorted(items.slice(items.length >>> 1), compare, work);
-  const merged = left.concat(right);
-  // From the end, and only as far as the halves overlap.
-  for (let one = left.length - 1, other = right.length - 1; other >= 0; ) {
-    const at = one + other + 1;
-    merged[at] = one >= 0 && compare(left[one], right[other]) > 0 ? left[one--] : right[other--];
-    if (at % SORTED_AT_ONCE !== 0) continue;
-    work.spent += SORTED_AT_ONCE * COMPARISON_COST;
-    yield;
-  }
-  return merged;
-}

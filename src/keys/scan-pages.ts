@@ -50,7 +50,7 @@ const INDEX_RANGES_PER_SCAN_PAGE_MAX = 32;
 /** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
 export type OnScanPageBuilt = (body: Uint8Array, lsn: number) => void;
 
-/** Adds a counter with its records to a page, and returns their highest LSN; undefined if the cluster's format has names only. */
+/** Adds a counter with its records to a page, and returns their highest LSN; undefined lists only its name. */
 type AppendCounter = (name: Uint8Array, page: OutgoingBuffer) => number | undefined;
 
 interface PageRequest extends ScanPlace {

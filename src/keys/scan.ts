@@ -75,17 +75,12 @@ export class Scan {
   }
 
   /** The places to read together next, at most `most`. There are none if the reply is long enough. */
-  nextWave(most: number): ScanPlace[] {
+  nextWave(): ScanPlace[] {
     const { next } = this;
     const { partitions, versionsEach, prefix } = this.terms;
     if (next === undefined || this.#keys.end >= SCAN_PAGE_BYTES / 2) return [];
     const end = Math.min(partitions, this.#first.partition + VERSIONS_PER_REPLY / versionsEach);
-    const width = Math.min(
-      most,
-      end - next.partition,
-      WAVE_BYTES / (REQUEST_BYTES + prefix.length),
-      this.#usefulWidth(),
-    );
+    const width = Math.min(end - next.partition, WAVE_BYTES / (REQUEST_BYTES + prefix.length), this.#usefulWidth());
     return Array.from({ length: Math.ceil(width) }, (_, at) => (at === 0 ? next : startOf(next.partition + at)));
   }
 

@@ -6,7 +6,7 @@ export interface NoticeListener {
   onGap(): void;
 }
 
-/** How the parts of nodes tell each other something, at most once (PROTOCOL.md, "Messages"). It needs cluster format 4. */
+/** How the parts of nodes tell each other something, at most once (PROTOCOL.md, "Messages"). */
 export interface Notices {
   /** Whether any node listens, this one included. */
   hasListeners(topic: string): boolean;
@@ -19,8 +19,9 @@ export interface Notices {
 /** Replicas say there how large the atomic databases that evict may be. */
 export const BUDGETS_TOPIC = 'b';
 
-/** Replicas say there what the applications store: all of it in cluster format 6, and later what has changed. */
+/** Carries no message. A node listens there while it needs the reports of `USAGE_CHANGES_TOPIC`. */
 export const USAGE_TOPIC = 'u';
+/** Replicas say there how the use of applications has changed, and nodes request what they have missed. */
 export const USAGE_CHANGES_TOPIC = 'v';
 /** Nodes say there which stages of the removal of applications they have finished. */
 export const REMOVALS_TOPIC = 'x';

@@ -1,12 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '@memdb/client';
-import {
-  type ApplicationsReport,
-  formatOf,
-  MemDbError,
-  type WireApplication,
-  type WireTopology,
-} from '@memdb/protocol';
+import { type ApplicationsReport, MemDbError, type WireApplication, type WireTopology } from '@memdb/protocol';
 import { readStatuses } from './node-statuses.js';
 
 export interface RegistryOptions {
@@ -23,8 +17,6 @@ export interface RegistryView {
   readonly byNode: ReadonlyMap<number, ApplicationsReport>;
   /** The nodes that have not answered. */
   readonly absent: readonly number[];
-  /** The cluster's format. */
-  readonly format: number;
   /** It has the newest applications. */
   readonly topology: WireTopology;
 }
@@ -42,7 +34,7 @@ export class ApplicationRegistry {
     this.#options = options;
   }
 
-  /** Undefined if the nodes that answer are of an older release, or do not tell this access key. */
+  /** Undefined if the nodes that answer do not tell this access key. */
   async tryRead(): Promise<RegistryView | undefined> {
     const { client, timeoutMs } = this.#options;
     const topology = await client.admin.topology(undefined, { timeoutMs });
@@ -61,7 +53,6 @@ export class ApplicationRegistry {
         newest,
         byNode: new Map(sorted),
         absent: numbers.filter((node) => !byNode.has(node)),
-        format: formatOf(topology),
         topology: { ...topology, applications: newest },
       }
     );
@@ -70,10 +61,7 @@ export class ApplicationRegistry {
   async read(): Promise<RegistryView> {
     const view = await this.tryRead();
     if (view === undefined)
-      throw new MemDbError(
-        'not-supported',
-        'Applications need release 0.6.0 on all nodes, and an access key that is not restricted.',
-      );
+      throw new MemDbError('not-supported', 'Applications need an access key that is not restricted.');
     return view;
   }
 

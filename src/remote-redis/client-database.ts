@@ -70,7 +70,7 @@ export class ClientDatabase extends ClusterDatabase {
     const { expiry } = change;
     const lifetime =
       expiry.kind === 'at' && lifetimeUntil(expiry.ms, expiry.isAbsolute === true, this.#options.nowMs());
-    // An absolute expiry needs no option: the change itself carries it, even to a node of an older release.
+    // An absolute expiry needs no option: the change itself carries it.
     return this.#client.relayChange(
       this.withDatabasePrefix(key),
       change,

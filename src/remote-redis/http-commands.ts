@@ -41,7 +41,7 @@ export interface HttpCommandsOptions {
   /** Returns the current Unix time in milliseconds. */
   readonly nowMs: () => number;
   readonly local: LocalCommands;
-  /** Estimated key count of all databases. Used if the queried node runs an older release or has no partitions. */
+  /** Estimated key count of all databases. Used if the queried node has no partitions. */
   readonly keyCount: () => number;
   /** The number of the Redis database, as the client's key calls it. Default: 0. */
   readonly database?: number;

@@ -29,10 +29,9 @@ export class LongKeys {
   }
 
   /** Notes that this node works on a key. With `tellsPeers` all linked nodes do too. */
-  announce(hash: number, tellsPeers: boolean): void {
+  announce(hash: number): void {
     const { self, links } = this.#options;
     this.onNotice(self, hash);
-    if (!tellsPeers) return;
     const body = Buffer.alloc(WORKING_BYTES);
     body.writeUInt32LE(hash);
     for (const link of links) if (link?.isUp === true) link.send(Opcode.working, body);

@@ -387,8 +387,8 @@ export class DeduplicationList {
       dropped++
     ) {
       const top = this.#topAt(dropped);
-      // A client may `resolve` at any time. In format 1 a shorter list would also count as complete.
-      const isAskedLate = !head.isCompact || view.getInt32(dropped * ENTRY_BYTES + SESSION_HIGH_OFFSET, true) < 0;
+      // A client may `resolve` at any time.
+      const isAskedLate = view.getInt32(dropped * ENTRY_BYTES + SESSION_HIGH_OFFSET, true) < 0;
       const left = count - dropped;
       if (left <= most && (top >= old || (isAskedLate && left <= SERIAL_OPERATIONS_MIN))) break;
       if (this.#guardsFirstAttemptAt(dropped)) head.forgotten = Math.max(head.forgotten, this.#sequenceAt(dropped));
@@ -396,8 +396,6 @@ export class DeduplicationList {
     }
     this.#dropRepliesOfWrites(dropped, old);
     if (dropped === 0) return;
-    // 1 is below every sequence. It marks that operations were forgotten, even if none can arrive again.
-    if (!head.isCompact) head.forgotten ||= 1;
     this.count -= dropped;
     this.#moveEntries(dropped, 0, this.count);
   }

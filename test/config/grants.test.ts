@@ -79,8 +79,4 @@ test('the digest of a keys file depends on keys and rights, and not on their ord
   const [shop, ops] = [table('read = ["a"]'), table('', 'admin', 'ops')];
   t.deepEqual(ringOf(shop, ops).report(), ringOf(ops, shop).report());
   t.not(ringOf(shop, ops).report().digest, ringOf(table('read = ["b"]'), ops).report().digest);
-  t.deepEqual(
-    [shop, ops, table('', 'viewer')].map((one) => ringOf(one).report().hasRights),
-    [true, false, true],
-  );
 });

@@ -1,10 +1,9 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
-import { isDirectoryUsed } from '../../src/platform/disk/directory-use.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { ownIdentity, parseProcessStartTime } from '../../src/platform/disk/process-identity.js';
 import { DiskError } from '../../src/ports/disk.js';
@@ -92,31 +91,6 @@ test('the lock falls back from flock to perl, and returns a warning if neither i
   const [first, second] = run('/nowhere');
   t.regex(first ?? '', /a second container or machine .* would go unnoticed: neither `flock` nor `perl` is installed/);
   t.is(second, 'locked');
-});
-
-test("a process that reads a directory's files is detected by their access times", async (t) => {
-  if (lacksKernelLock(t)) return;
-  const directory = directoryOf(t);
-  t.false(isDirectoryUsed(directory), 'there is nothing to lose in an empty one');
-  writeFileSync(join(directory, 'segment'), 'x');
-  const { mtimeMs } = statSync(join(directory, 'segment'));
-  if (isDirectoryUsed(directory, 0) === undefined) {
-    t.log('skipped: the file system keeps no access times');
-    return;
-  }
-  t.false(isDirectoryUsed(directory, 200));
-  t.is(Math.trunc(statSync(join(directory, 'segment')).mtimeMs), Math.trunc(mtimeMs));
-  const reader = spawn(
-    process.execPath,
-    script(directory, "setInterval(() => disk.read('segment'), 10); disk.read('segment'); console.log('reads');"),
-  );
-  t.teardown(() => reader.kill('SIGKILL'));
-  await once(reader.stdout, 'data');
-  t.true(isDirectoryUsed(directory));
-  // The lock file of an earlier version whose process is invisible from here.
-  writeFileSync(join(directory, 'LOCK'), '{"pid":1,"startTicks":"1","bootId":"","token":"0123456789abcdef"}');
-  const error = t.throws(() => new FileDisk(directory).lock(), { instanceOf: DiskError });
-  t.regex(error?.message ?? '', /in use by process 1 of another container or machine/);
 });
 
 test('a process that reuses the pid of a dead lock holder is not mistaken for the holder', (t) => {

@@ -216,7 +216,7 @@ test('two nodes agree on the lower of their formats, also above 9, and with a re
   const formatsOf = (dialer: object, listener: object) =>
     Object.values(
       converse(
-        clientHandshake({ role: Role.node, keyId: 'node', secret: nodeSecret, ...dialer }),
+        clientHandshake({ role: Role.node, keyId: 'peer', secret: nodeSecret, ...dialer }),
         serverHandshake(listener),
       ),
     ).flatMap((step) => (step?.kind === 'done' ? [commonFormatOf(step.result)] : []));

@@ -30,3 +30,10 @@ test('a small key meets a large one without reading it, and large ones are combi
   t.regex(await ask('SDIFF large small'), /^\*10999 /);
   t.true(sent > 300_000, `${sent}`);
 });
+
+test('a transaction outside an atomic database combines several keys', async (t) => {
+  const stage = new RedisStage({ nodes: 1 });
+  await stage.call('n1', ['SADD', 'a', 'x', 'y'], ['SADD', 'b', 'y']);
+  const replies = await stage.call('n1', ['MULTI'], ['SINTER', 'a', 'b'], ['EXEC']);
+  t.is(`${replies.at(-1)}`, '*1\r\n*1\r\n$1\r\ny\r\n');
+});

@@ -121,7 +121,6 @@ export class RestoreMarkers {
       [['dbsize'], ['get', RESTORE_MARKER]],
       false,
     );
-    // Nodes before release 0.6.0 do not let the marker be read.
     const [backup, ...done] = note instanceof Uint8Array ? textOf(note).split(' ') : [];
     if (backup === this.#backup) for (const number of done) this.#done.add(Number(number));
     return errorOf(size)?.startsWith('LOADING') === true;

@@ -23,7 +23,7 @@ export interface HealthReport {
   /** The busy atomic databases for which it proposes, and whether it would take further ones. */
   readonly databases: readonly number[];
   readonly takesDatabases: boolean;
-  /** The members to which its link is long or stalls, with the round trip. Release 0.5.0 neither sends nor reads them. */
+  /** The members to which its link is long or stalls, with the round trip. */
   readonly roundTrips: readonly (readonly [member: number, ms: number])[] | undefined;
 }
 

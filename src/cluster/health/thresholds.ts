@@ -3,7 +3,7 @@
  * Times leave out the node's own pauses. Requests give up after `limits.request_timeout`, and gossip has its own timing.
  */
 export const THRESHOLDS = {
-  // The silence of a peer. Routing gives up on it before requests do, and from format 8 on after `cluster.silent_after`.
+  // The silence of a peer. Routing gives up on it after `cluster.silent_after`, before requests do.
   /** It is pinged, when it owes an answer and when it does not. */
   pingOwingAfterMs: 80,
   pingIdleAfterMs: 300,

@@ -5,7 +5,7 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { EntryOrRejection } from '../entry.js';
 import { RdbEntries } from '../files/rdb-entries.js';
 import { firstOf } from '../key-map.js';
-import { type CommandKeys, keysOfCommand } from '../known-commands.js';
+import { type CommandKeys, isKnownCommand, keysOfCommand } from '../known-commands.js';
 import { textOf } from '../replies.js';
 import { SourceError } from '../source/redis-connection.js';
 import { isPassing } from '../target/settled-relay.js';
@@ -289,7 +289,6 @@ export class ShardFollower implements ShardCopy {
       selection,
       nowMs,
       deadlines: keys.target.deadlines,
-      hasCommand: keys.hasCommand,
       isKnown: (id) => keys.isKnown(id),
       setKnown: (id, isKnown) => keys.setOwner(id, isKnown ? this : undefined),
       ranAtMs: () => (nowMs() - this.link.syncedAtMs < RECENT_MS ? nowMs() : undefined),
@@ -304,7 +303,7 @@ export class ShardFollower implements ShardCopy {
         else this.#writes.push({ ...write, isJoined: this.#writes.length > first });
       },
       onStale: (id) => {
-        if (keys.isOfOtherType(id) && !keys.hasCommand(command.name)) return;
+        if (keys.isOfOtherType(id) && !isKnownCommand(command.name)) return;
         this.#unrepeated = command;
         keys.noteOnce(`MemDB cannot repeat ${command.name.toUpperCase()} exactly here, so its keys are copied anew`);
         keys.setOwner(id, this);

@@ -2,6 +2,7 @@ import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { findCommand } from '../../redis/commands/table.js';
 import { idOf } from '../key-address.js';
 import type { CommandKeys } from '../known-commands.js';
+import { isKnownCommand } from '../known-commands.js';
 import { textOf } from '../replies.js';
 import type { Selection } from '../selection.js';
 import type { TargetWrite } from './command-writer.js';
@@ -27,8 +28,6 @@ export interface Translation {
   /** When the source ran the command; undefined if that was too long ago to tell. */
   readonly ranAtMs: () => number | undefined;
   readonly nowMs: () => number;
-  /** Whether the cluster runs the command. */
-  readonly hasCommand: (name: string) => boolean;
 }
 
 /** The id of a key of the source in MemDB; undefined if it is not selected. */
@@ -86,7 +85,7 @@ export function translate(command: SourceCommand, keys: CommandKeys, context: Tr
   };
   const script = asScript(command);
   const mayRun =
-    isSelected && isOneTransaction && row?.replay !== 'never' && (script !== undefined || context.hasCommand(name));
+    isSelected && isOneTransaction && row?.replay !== 'never' && (script !== undefined || isKnownCommand(name));
   const commands = mayRun ? (withHeldExpiries(name, args, expiry) ?? [script ?? [name, ...args]]) : [];
   if (row?.replay === 'rounded' || (row?.replay === 'summed' && read.length > 2)) isExact = false;
   if (name === 'del') context.deadlines.delete(id);

@@ -27,12 +27,6 @@ export function isRunning(identity: ProcessIdentity): boolean {
   return ticks === '' || identity.startTicks === '' || ticks === identity.startTicks;
 }
 
-/** Whether the process ran before the last reboot, or on another machine. */
-export function isFromAnotherBoot(identity: ProcessIdentity): boolean {
-  const current = bootId();
-  return current !== '' && identity.bootId !== '' && identity.bootId !== current;
-}
-
 function bootId(): string {
   return readTextFileOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }

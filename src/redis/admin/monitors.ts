@@ -23,7 +23,7 @@ export type Seen = readonly [
   keyId: string,
   isWhole: boolean,
   words: Arguments,
-  /** Of the sender's key. A node of an earlier release leaves it out. */
+  /** Of the sender's key. */
   atomicFrom?: number,
   /** Empty unless the sender has connected to a shard's port. */
   shardAddress?: string,

@@ -12,7 +12,6 @@ export class Feeds {
     this.#options = options;
   }
 
-  /** Needs cluster format 4. */
   join(database: number, listener: FeedListener): Feed {
     const Kind = isAtomicDatabase(database) ? AtomicFeed : WatchedFeed;
     const feed = this.#feeds.get(database) ?? new Kind(database, this.#options);

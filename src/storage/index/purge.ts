@@ -8,7 +8,6 @@ import {
   isEntryKind,
   isPaxosRecordKind,
   RECORD_HEADER_BYTES,
-  RecordKind,
   recordCounter,
   recordKeyLength,
   recordNode,
@@ -65,8 +64,6 @@ export interface LocalPurgeLimits {
    * purged.
    */
   readonly pendingLsn: number;
-  /** Whether the cluster's format has counters purged. */
-  readonly coversCounters?: boolean;
 }
 
 export interface Survey {
@@ -117,7 +114,6 @@ export class PartitionPurgeSurvey implements Survey {
   #examineRecord(hash: number, segment: Segment, offset: number): void {
     const { view } = segment;
     const kind = segment.kindAt(offset);
-    if (kind > RecordKind.serial && this.#bounds.coversCounters !== true) return;
     const { counter, watermark } = this.#request;
     const bounds = this.#bounds;
     const goneMs = deletedOrExpiredAtMs(kind, view, offset);

@@ -23,7 +23,6 @@ function followed(line: string, { database = 16, lags = false, unknown = '' } = 
       hasStaleExpiry: () => false,
       ranAtMs: () => (lags ? undefined : NOW_MS),
       nowMs: () => NOW_MS,
-      hasCommand: (one) => one !== 'json.set',
     });
   }
   return done.join('; ');
