@@ -25,7 +25,9 @@ x-node: &node
 
 x-cluster: &cluster
   MEMDB_CLUSTER_SEEDS: 127.0.0.1:10000,127.0.0.1:10001,127.0.0.1:10002
-  MEMDB_CLUSTER_FOUNDERS: 3
+  # Only this machine reaches the ports.
+  MEMDB_TLS_PLAIN: accepted
+  MEMDB_MANAGER_PLAIN: accepted
 
 services:
   network:

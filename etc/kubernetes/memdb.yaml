@@ -5,7 +5,13 @@
 #
 #   (umask 077; for role in node client admin apps; do memdb keygen --role $role; done > keys.toml)
 #   kubectl create secret generic memdb-keys --from-file=keys.toml
+#   domain=NAMESPACE.svc.cluster.local
+#   openssl req -x509 -newkey rsa:3072 -nodes -days 3650 -subj /CN=memdb -keyout tls.key -out tls.crt \
+#     -addext "subjectAltName=DNS:*.memdb.$domain,DNS:*.$domain,DNS:localhost"
+#   kubectl create secret generic memdb-tls --from-file=tls.crt --from-file=tls.key --from-file=ca.crt=tls.crt
 #   kubectl apply -f etc/kubernetes/memdb.yaml
+#
+# Clients need tls.crt as their certificate authority. A cluster that runs without TLS keeps its own manifest, with the new image.
 #
 # Before you lower the StatefulSet's `replicas` to N, let the last pods hand over their data:
 #
@@ -131,6 +137,10 @@ spec:
             secretName: "memdb-keys"
             items: [{ key: keys.toml, path: keys.toml }]
             defaultMode: 256 # 0400
+        - name: tls
+          secret:
+            secretName: "memdb-tls"
+            defaultMode: 256 # 0400
       terminationGracePeriodSeconds: 40
       containers:
         - name: manager
@@ -151,15 +161,21 @@ spec:
             - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-3.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-4.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-5.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-6.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-7.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-8.memdb.$(NAMESPACE).svc.cluster.local:10000" }
             - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
+            - { name: MEMDB_TLS_CERT, value: /etc/memdb-tls/tls.crt }
+            - { name: MEMDB_TLS_KEY, value: /etc/memdb-tls/tls.key }
+            - { name: MEMDB_TLS_CA, value: /etc/memdb-tls/ca.crt }
+            - { name: MEMDB_TLS_PLAIN, value: refused }
             - { name: MEMDB_MANAGER_LISTEN, value: "[::]:8080" }
             - { name: MEMDB_MANAGER_GRPC_LISTEN, value: "[::]:8081" }
+            - { name: MEMDB_MANAGER_CERT_FILE, value: /etc/memdb-tls/tls.crt }
+            - { name: MEMDB_MANAGER_KEY_FILE, value: /etc/memdb-tls/tls.key }
           livenessProbe:
-            httpGet: { path: /livez, port: http, scheme: HTTP }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           lifecycle:
@@ -172,6 +188,7 @@ spec:
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
+            - { name: tls, mountPath: /etc/memdb-tls, readOnly: true }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -214,6 +231,10 @@ spec:
           secret:
             secretName: "memdb-keys"
             items: [{ key: keys.toml, path: keys.toml }]
+            defaultMode: 256 # 0400
+        - name: tls
+          secret:
+            secretName: "memdb-tls"
             defaultMode: 256 # 0400
       terminationGracePeriodSeconds: 30
       affinity:
@@ -265,7 +286,7 @@ spec:
             - |
               const ordinal = Number(process.env.POD.split('-').at(-1));
               if (ordinal < 3 || fs.existsSync('/var/lib/memdb/identity.json')) process.exit(0);
-              const url = `http://memdb-${ordinal - 1}.${process.env.DOMAIN}:10100/readyz`;
+              const url = `https://memdb-${ordinal - 1}.${process.env.DOMAIN}:10100/readyz`;
               process.on('SIGTERM', () => process.exit(1));
               setInterval(async () => {
                 const answer = await fetch(url, { signal: AbortSignal.timeout(5000) }).catch((error) => error);
@@ -276,6 +297,7 @@ spec:
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: DOMAIN, value: "memdb.$(NAMESPACE).svc.cluster.local" }
+            - { name: NODE_EXTRA_CA_CERTS, value: /etc/memdb-tls/ca.crt }
           resources:
             limits:
               memory: 2Gi
@@ -283,6 +305,7 @@ spec:
               cpu: "1"
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb, readOnly: true }
+            - { name: tls, mountPath: /etc/memdb-tls, readOnly: true }
       containers:
         - name: memdb
           image: "registry.example/memdb:0.8.0"
@@ -305,6 +328,10 @@ spec:
             - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-3.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-4.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-5.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-6.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-7.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-8.memdb.$(NAMESPACE).svc.cluster.local:10000" }
             - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
+            - { name: MEMDB_TLS_CERT, value: /etc/memdb-tls/tls.crt }
+            - { name: MEMDB_TLS_KEY, value: /etc/memdb-tls/tls.key }
+            - { name: MEMDB_TLS_CA, value: /etc/memdb-tls/ca.crt }
+            - { name: MEMDB_TLS_PLAIN, value: refused }
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: MEMDB_NODE_LISTEN, value: "[::]:10000" }
             - { name: MEMDB_NODE_ADVERTISE, value: "$(POD).memdb.$(NAMESPACE).svc.cluster.local:10000" }
@@ -321,18 +348,18 @@ spec:
             - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1338MiB }
           # Reading the log takes as long as there is data.
           startupProbe:
-            httpGet: { path: /livez, port: http, scheme: HTTP }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 360
           livenessProbe:
-            httpGet: { path: /livez, port: http, scheme: HTTP }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           # It also fails until a restarted node has caught up, which holds back the next pod of a rolling update.
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             initialDelaySeconds: 30
             periodSeconds: 5
             timeoutSeconds: 5
@@ -348,6 +375,7 @@ spec:
             - { name: data, mountPath: /var/lib/memdb }
             - { name: tmp, mountPath: /tmp }
             - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
+            - { name: tls, mountPath: /etc/memdb-tls, readOnly: true }
   # The volume of a pod that is scaled away stays, so that a scale-down without a handover can be undone.
   volumeClaimTemplates:
     - metadata: { name: data }

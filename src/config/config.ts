@@ -44,6 +44,8 @@ export interface MemDbConfig {
     readonly segmentBytes: number;
     /** Memory limit for stored data, in bytes; 0 means no limit. */
     readonly memoryBytesMax: number;
+    /** Whether that limit follows from the machine or container, and not from a setting. */
+    readonly isMemoryDerived?: boolean | undefined;
     /** Maximum number of keys that have a value; 0 means no limit. */
     readonly entriesMax: number;
     readonly eviction: EvictionMode;
@@ -99,6 +101,8 @@ export interface MemDbConfig {
     readonly corsOrigins: readonly string[];
     /** The manager's certificate and key for HTTPS, as PEM files; undefined for plain HTTP. */
     readonly tls: { readonly certFile: string; readonly keyFile: string } | undefined;
+    /** Whether the manager may listen beyond loopback without that. */
+    readonly plain: PlainConnections;
   };
   readonly log: { readonly level: ConfiguredLogLevel; readonly format: LogFormat };
 }

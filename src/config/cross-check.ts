@@ -60,7 +60,7 @@ function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): str
       : `raise the limit to ${formatBytes(needs(least))} and set storage.max_memory to "${formatBytes(least)}"${fewer}`;
   const bound =
     storage.memoryBytesMax === 0
-      ? 'storage.max_memory is not set'
+      ? 'storage.max_memory is 0'
       : `storage.max_memory = "${formatBytes(storage.memoryBytesMax)}" needs up to ${showBytes(needs(storage.memoryBytesMax))}`;
   return [
     `the container's memory limit is ${showBytes(limitBytes)}, and ${bound}, so the kernel may end the node as its data grows: ${remedy}`,
@@ -82,7 +82,12 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
         'raise segment_size or lower max_value',
     });
   }
-  if (storage.eviction !== 'reject' && storage.memoryBytesMax === 0 && storage.entriesMax === 0) {
+  if (
+    storage.eviction !== 'reject' &&
+    storage.memoryBytesMax === 0 &&
+    !storage.isMemoryDerived &&
+    storage.entriesMax === 0
+  ) {
     broken.push({
       key: 'storage.eviction',
       message: `storage.eviction = "${storage.eviction}" evicts nothing without a bound: set storage.max_memory or storage.max_entries`,

@@ -108,7 +108,7 @@ class SettingsMerger {
       const { supportedMax: ofOne, format } = settingByName.get(name)?.kind ?? {};
       if (format === undefined || typeof ofOne !== 'number') continue;
       const honoured = name === 'storage.max_memory' ? ofOne * processes : ofOne;
-      if ((value as number) <= honoured) continue;
+      if (typeof value !== 'number' || value <= honoured) continue;
       this.values.set(name, honoured);
       this.warnings.push(`${name} = ${format(value)} is more than a node can do: ${format(honoured)} is in force`);
     }

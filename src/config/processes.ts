@@ -7,7 +7,7 @@ export const PROCESSES_MAX = 128;
  * Most processes that `node.processes = "auto"` starts. Their consecutive ports must stay below the default HTTP port,
  * 100 higher, and connections grow quadratically since each process connects to every other.
  */
-const AUTO_PROCESSES_MAX = 64;
+export const AUTO_PROCESSES_MAX = 64;
 /** Minimum number of partitions per process. With fewer, a single partition is a large part of a process's load. */
 export const PARTITIONS_PER_PROCESS_MIN = 4;
 export const MEMORY_BYTES_MIN: number = 64 * 2 ** 20;
@@ -17,7 +17,10 @@ export const MEMORY_BYTES_MAX: number = 16 * 2 ** 30;
 export const EVICTION_SEGMENTS_MIN = 4;
 
 /** The smallest share of `storage.max_memory` that a process can work with. */
-export function minMemoryPerProcess({ eviction, segmentBytes }: MemDbConfig['storage']): number {
+export function minMemoryPerProcess({
+  eviction,
+  segmentBytes,
+}: Pick<MemDbConfig['storage'], 'eviction' | 'segmentBytes'>): number {
   return Math.max(MEMORY_BYTES_MIN, eviction !== 'reject' ? segmentBytes * EVICTION_SEGMENTS_MIN : 0);
 }
 

@@ -30,9 +30,9 @@ export function maxMemoryWithin(residentBytes: number, processes: number): numbe
   return Math.max(allowedBy(USUAL, residentBytes, processes), allowedBy(SMALL, residentBytes, processes));
 }
 
-/** Likewise for a machine with one node. The rule for small nodes would leave nothing to its operating system. */
-export function maxMemoryOfMachine(machineBytes: number): number {
-  return allowedBy(USUAL, machineBytes, 1);
+/** Likewise for a machine with one server. The rule for small nodes would leave nothing to its operating system. */
+export function maxMemoryOfMachine(machineBytes: number, processes = 1): number {
+  return allowedBy(USUAL, machineBytes, processes);
 }
 
 export function machineBytesFor(maxMemoryBytes: number): number {

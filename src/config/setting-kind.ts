@@ -50,13 +50,13 @@ export function integer(minimum: number, maximum: number): SettingKind<number> {
   };
 }
 
-/** A whole number, or "auto". */
-export function integerOrAuto(minimum: number, maximum: number): SettingKind<number | 'auto'> {
-  const number = integer(minimum, maximum);
+/** A number of that kind, or "auto". */
+export function orAuto(number: SettingKind<number>): SettingKind<number | 'auto'> {
   return {
+    ...number,
     allowed: `${number.allowed}, or "auto"`,
     parse: (raw) => (normalizeKeyword(raw) === 'auto' ? 'auto' : number.parse(raw)),
-    format: (value) => JSON.stringify(value),
+    format: (value) => (value === 'auto' ? '"auto"' : number.format(value)),
   };
 }
 

@@ -1,4 +1,3 @@
-import { formatAddress, isLoopback } from '../config/address.js';
 import type { MemDbConfig } from '../config/config.js';
 import { ConfigError } from '../config/config-error.js';
 import { advertisedRedisPorts } from '../config/redis-ports.js';
@@ -71,18 +70,4 @@ export function registerTlsMetrics(
   return {
     failures: telemetry.counter('tls_failures_total', 'Connections that ended before their TLS handshake was done.'),
   };
-}
-
-/** A warning about addresses that other machines can reach without encryption, if there are any. */
-export function unencryptedWarning(
-  { node, redis }: Pick<MemDbConfig, 'node' | 'redis'>,
-  tls: { readonly acceptsPlain: boolean } | undefined,
-): string | undefined {
-  if (tls?.acceptsPlain === false) return undefined;
-  const open = [node.listen, node.http, redis.listen, redis.sentinelListen, redis.clusterListen]
-    .filter((address) => address !== undefined)
-    .filter(({ host }) => !isLoopback(host));
-  if (open.length === 0) return undefined;
-  const advice = tls === undefined ? 'set tls.cert and tls.key' : 'set tls.plain to "refused"';
-  return `${open.map(formatAddress).join(' and ')} can be reached from other machines, and what is sent is not encrypted: ${advice}, or keep it inside a trusted network`;
 }

@@ -22,11 +22,12 @@ export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPla
   const takesMemory = !changed.some((name) => name === 'storage.eviction' || name === 'storage.segment_size');
   const isReloadable = (name: string): boolean =>
     name === 'storage.max_memory' ? takesMemory : reloadableSettingsPattern.test(name);
+  const { memoryBytesMax, isMemoryDerived } = (takesMemory ? wanted : current).storage;
   return {
     config: {
       ...current,
       auth: wanted.auth,
-      storage: { ...current.storage, memoryBytesMax: (takesMemory ? wanted : current).storage.memoryBytesMax },
+      storage: { ...current.storage, memoryBytesMax, isMemoryDerived },
       limits: wanted.limits,
       log: { ...current.log, level: wanted.log.level },
     },

@@ -1,7 +1,10 @@
+import { type ConnectOptions, connect } from '@memdb/client';
 import { type Manager, startManager } from '@memdb/clustermanager';
-import { formatAddress, isLoopback } from '../config/address.js';
+import { formatAddress } from '../config/address.js';
 import type { MemDbConfig } from '../config/config.js';
+import { ConfigError } from '../config/config-error.js';
 import type { LoadedConfig } from '../config/load-config.js';
+import { demandsTls } from '../model/tls-mark.js';
 import type { TlsCredentials } from '../platform/network/tls-credentials.js';
 import { openParentChannel, type ParentChannel } from '../platform/process/parent-channel.js';
 import { SystemRandom } from '../platform/process/system-random.js';
@@ -20,6 +23,7 @@ import { StopRequest } from '../terminal/stop-request.js';
 import { CertificateWatch } from './certificate-watch.js';
 import { ManagerCredentialFiles } from './manager-access.js';
 import { registerCertificateExpiry } from './node-tls.js';
+import { missingManagerTlsWarning } from './plain-ports.js';
 import { isListenFailure, listenError } from './start-error.js';
 import { loadTls, type TlsFiles } from './tls-files.js';
 
@@ -72,12 +76,13 @@ async function start(
   parent: ParentChannel | undefined,
 ): Promise<Manager> {
   const { manager, cluster, node, tls, limits } = config;
-  for (const address of [manager.listen, manager.grpcListen]) {
-    if (address === undefined || credentials !== undefined || isLoopback(address.host)) continue;
-    const secret = address === manager.listen ? 'the admin key' : 'tokens and data';
-    telemetry.log('warn', 'not-encrypted', {
-      message: `${formatAddress(address)} is reachable from other machines and ${secret} would cross the network in clear: set manager.cert_file and manager.key_file`,
-    });
+  const seeds = cluster.seeds.length > 0 ? cluster.seeds : [node.advertise];
+  const nodeTls = nodesSpeakTls(config) ? { caFile: tls.caFile } : undefined;
+  const message = missingManagerTlsWarning(config);
+  if (message !== undefined) {
+    if (!(await mayGoWithoutTls({ seeds, key: accessFiles.access.adminKeys[0], tls: nodeTls ?? false })))
+      throw new ConfigError([{ source: 'configuration', key: 'manager.cert_file', message }]);
+    telemetry.log('warn', 'not-encrypted', { message });
   }
   const local = new RedisExecutor({
     scriptTimeoutMs: () => limits.scriptTimeoutMs,
@@ -90,7 +95,7 @@ async function start(
     const started = await startManager({
       clusterName: cluster.name,
       version,
-      seeds: cluster.seeds.length > 0 ? cluster.seeds : [node.advertise],
+      seeds,
       ...accessFiles.access,
       listen: manager.listen,
       grpcListen: manager.grpcListen,
@@ -118,7 +123,7 @@ async function start(
       sessionMs: manager.sessionMs,
       corsOrigins: manager.corsOrigins,
       tls: credentials?.server,
-      nodeTls: nodesSpeakTls(config) ? { caFile: tls.caFile } : undefined,
+      nodeTls,
       telemetry,
     });
     const url = `${credentials === undefined ? 'http' : 'https'}://${formatAddress(started.address)}`;
@@ -134,6 +139,14 @@ async function start(
     const flag = parent !== undefined ? 'memdb dev --manager-port' : isGrpc ? 'manager.grpc_listen' : '--listen';
     throw listenError(isGrpc ? grpcListen : manager.listen, flag, error);
   }
+}
+
+/** Whether the cluster answers, and is one whose manager has never needed TLS. */
+async function mayGoWithoutTls(options: ConnectOptions): Promise<boolean> {
+  const client = await connect({ ...options, role: 'admin' }).catch(() => undefined);
+  const id = client?.topology?.clusterId;
+  await client?.close();
+  return id !== undefined && !demandsTls(id);
 }
 
 /** True if the configuration names a certificate or a CA, and plain connections are refused. */

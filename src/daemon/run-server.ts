@@ -3,6 +3,7 @@ import { openParentChannel } from '../platform/process/parent-channel.js';
 import type { ExitCode } from '../terminal/cli-error.js';
 import type { ProcessContext } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
+import { requireTlsOfNewNode } from './plain-ports.js';
 import { runProcess } from './processes/run-process.js';
 import { needsSupervisor, Supervisor } from './processes/supervisor.js';
 import { ServerProcess } from './server-process.js';
@@ -23,6 +24,7 @@ export async function runServer(options: RunServerOptions): Promise<ExitCode> {
   const parent = options.withParent ? openParentChannel() : undefined;
   try {
     const loaded = options.load();
+    requireTlsOfNewNode(loaded.config, options.context.io);
     if (needsSupervisor(loaded.config)) return await new Supervisor(loaded, options.load, options.context.io).run();
     const server = new ServerProcess({
       loaded,

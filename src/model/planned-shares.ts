@@ -7,7 +7,7 @@ const APPLICATIONS_SHARE: number = 2 / 3;
 /** What a byte of such a limit is planned to take at a node. */
 export const DATA_PER_LIMIT_BYTE: number = DATA_SHARE / APPLICATIONS_SHARE;
 /** The log has a fixed number of segments, and the compacted ones of a full node are not full. */
-const PLANNED_BYTES_MAX: number = 12 * 2 ** 30;
+export const PLANNED_BYTES_MAX: number = 12 * 2 ** 30;
 
 /** The live records and indexes that fit. */
 export function dataBytesWithin(maxMemoryBytes: number): number {

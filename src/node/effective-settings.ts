@@ -8,6 +8,8 @@ import type { NodeComponents } from './recovery.js';
 export class EffectiveSettings {
   config: NodeConfig;
   limits: NodeConfig['limits'];
+  /** Set if a derived memory limit is not to hold from the next `reload` on, and says why. */
+  waiver: string | undefined;
   readonly #options: NodeOptions;
   #clusterSettings: ClusterSettings = clusterSettings([]);
 
@@ -21,8 +23,15 @@ export class EffectiveSettings {
     return (this.#clusterSettings.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND) || Number.MAX_SAFE_INTEGER;
   }
 
-  reload({ limits, storage: { memoryBytesMax } }: NodeConfig): void {
-    this.config = { ...this.config, limits, storage: { ...this.config.storage, memoryBytesMax } };
+  /** Why the node has no memory limit, although one is derived; undefined if that is not so. */
+  get memoryWarning(): string | undefined {
+    return this.config.storage.isMemoryDerived === true ? this.waiver : undefined;
+  }
+
+  reload({ limits, storage }: NodeConfig): void {
+    const { isMemoryDerived } = storage;
+    const memoryBytesMax = isMemoryDerived === true && this.waiver !== undefined ? 0 : storage.memoryBytesMax;
+    this.config = { ...this.config, limits, storage: { ...this.config.storage, memoryBytesMax, isMemoryDerived } };
     this.limits = this.#computeEffectiveLimits();
   }
 

@@ -6,7 +6,7 @@ const CERTIFICATE_WARNING_MS = 14 * 86_400_000;
 
 /** What an operator must know about a node's files and clock. `aheadMs` compares its clock with those of most members. */
 export function findingsOf(files: FilesState | undefined, nowMs: number, aheadMs: number): NodeFindings {
-  const { reloadRefusal, certificateRefusal, needRestart = [], certificateExpiresMs } = files ?? {};
+  const { reloadRefusal, certificateRefusal, missingTls, needRestart = [], certificateExpiresMs } = files ?? {};
   const problems: string[] = [];
   const warnings: string[] = [];
   if (certificateExpiresMs !== undefined && certificateExpiresMs - nowMs < CERTIFICATE_WARNING_MS) {
@@ -15,6 +15,7 @@ export function findingsOf(files: FilesState | undefined, nowMs: number, aheadMs
     else problems.push(`the certificate or its issuer expired at ${at}, and nobody can connect anew: renew it`);
   }
   if (certificateRefusal !== undefined) warnings.push(certificateRefusal);
+  if (missingTls !== undefined) warnings.push(missingTls);
   if (reloadRefusal !== undefined) {
     const reasons = reloadRefusal.replaceAll('\n', '; ');
     warnings.push(`the keys file or the configuration was refused, and a restart would fail: ${reasons}`);

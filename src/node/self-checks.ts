@@ -5,6 +5,7 @@ import type { FailureCounts } from '../requests/failure-counts.js';
 import { AddressReachabilityCheck } from './address-watch.js';
 import { applicationWarnings } from './applications.js';
 import { BlockedPurgeForecast } from './blocked-purge-forecast.js';
+import type { EffectiveSettings } from './effective-settings.js';
 import { findingsOf } from './findings.js';
 import { type ComponentsWithLimits, readResourceLimitUsage } from './limit-readings.js';
 import { ResourceLimitMonitor } from './limit-watch.js';
@@ -24,6 +25,7 @@ export class SelfChecks {
   readonly #keys: NodeOptions['keys'];
   readonly #node: NodeState;
   readonly #componentsWithLimits: ComponentsWithLimits;
+  readonly #settings: Pick<EffectiveSettings, 'memoryWarning'>;
   readonly #timers: Timers;
   #timer: Timer | undefined;
 
@@ -33,7 +35,9 @@ export class SelfChecks {
     clock: MajorityClock,
     { store, failures }: NodeComponents,
     ports: Pick<ComponentsWithLimits, 'server' | 'redis' | 'connectionsMax'>,
+    settings: Pick<EffectiveSettings, 'memoryWarning'>,
   ) {
+    this.#settings = settings;
     const evicts = config.storage.eviction !== 'reject';
     this.#node = node;
     this.#keys = keys;
@@ -50,7 +54,14 @@ export class SelfChecks {
   findings(): NodeFindings {
     const { problems, warnings } = findingsOf(this.#node.process?.files(), this.#clock.wallMs(), this.#clock.aheadMs);
     const ofIndexes = this.#node.replication?.indexRoom.warning ?? [];
-    return { problems, warnings: warnings.concat(applicationWarnings(this.#node, this.#keys), ofIndexes) };
+    return {
+      problems,
+      warnings: warnings.concat(
+        applicationWarnings(this.#node, this.#keys),
+        ofIndexes,
+        this.#settings.memoryWarning ?? [],
+      ),
+    };
   }
 
   stop(): void {

@@ -21,6 +21,8 @@ export interface FilesState {
   readonly reloadRefusal: string | undefined;
   /** A sentence that says why the TLS files are not in use. */
   readonly certificateRefusal: string | undefined;
+  /** A sentence that names the ports which lack TLS although no setting allows that. */
+  readonly missingTls?: string | undefined;
   /** The changed settings that wait for a restart. */
   readonly needRestart: readonly string[];
   /** When the certificate in use or one of its issuers expires, in Unix milliseconds; undefined without TLS. */

@@ -93,7 +93,7 @@ test('init refuses bad input before it writes anything', async (t) => {
 
 test('init overwrites nothing, and an added machine is no founder', async (t) => {
   const { init, files, config } = newFolder(t);
-  t.regex((await init('db1=a db2=b --ipv6')).text, /without --machine-memory.*three machines.*three zones/s);
+  t.regex((await init('db1=a db2=b --ipv6')).text, /three machines.*three zones.*--memory 32MiB/s);
   const before = files();
   for (const line of ['db9', '--add db3=c db1=a']) t.regex((await init(line)).text, /nothing is overwritten/);
   t.regex((await init('--add db3')).text, /db3 has none/);
@@ -168,9 +168,15 @@ test('init derives the limit from the memory of a machine, and says what fits', 
   t.regex((await init('db1 db2 db3 --machine-memory 4GiB')).text, /limits of 2\.08 GiB together, or for 2\.50? GiB/);
   await init('--add db4');
   await init('--add db5 --machine-memory 8Gi');
-  t.regex((await init('--add db6 --machine-memory 64GiB')).text, /raise node\.processes/);
+  t.regex((await init('--add db6 --machine-memory 64GiB')).text, /runs 5 processes, on the ports 10000 to 10004/);
+  await init('--add db7 --machine-memory 32GiB --machine-cores 16');
+  t.deepEqual(
+    ['db1', 'db5', 'db7'].map((host) => config(host).node.processes),
+    [1, 1, 8],
+  );
+  t.regex((await newFolder(t).init('db1 --machine-memory 1GiB')).text, /app create shop --memory 256MiB/);
   t.deepEqual(
     ['db1', 'db4', 'db5', 'db6'].map((host) => config(host).storage.memoryBytesMax / 2 ** 20),
-    [3200, 3200, 6923, 16_384],
+    [3200, 3200, 6923, 56_960],
   );
 });

@@ -54,7 +54,7 @@ test('eviction is refused without a storage limit, or with a memory limit below 
   t.deepEqual([storage.eviction, storage.memoryBytesMax, storage.entriesMax], ['lru', 64 * 2 ** 20, 1000]);
   t.is(load('[storage]\neviction = "lru"\nmax_entries = 1\n').config.storage.memoryBytesMax, 0);
   t.regex(
-    problems(() => load('[storage]\neviction = "lru"\n'))[0] ?? '',
+    problems(() => load('[storage]\neviction = "lru"\nmax_memory = 0\n'))[0] ?? '',
     /set storage.max_memory or storage.max_entries/,
   );
   const small = '[storage]\neviction = "lru"\nmax_memory = "64MiB"\nsegment_size = "32MiB"\n';
@@ -136,10 +136,33 @@ test('the replication factor is limited to what the topology can encode', (t) =>
 
 test('a node that would bootstrap a cluster alone despite other seeds gets a warning', (t) => {
   const toml = '[node]\nlisten = "a:1"\n[cluster]\nseeds = ["a:1", "b:1", "c:1"]\n';
-  t.regex(load(toml).warnings[0] ?? '', /cannot reach b:1, c:1, it bootstraps a second cluster/);
-  t.deepEqual(load(`${toml}founders = 3`).warnings, []);
-  t.deepEqual(load(toml.replace('listen = "a:1"', 'listen = "b:1"')).warnings, []);
+  const alone = `${toml}founders = 1`;
+  t.regex(load(alone).warnings[0] ?? '', /cannot reach b:1, c:1, it bootstraps a second cluster/);
+  t.deepEqual(load(toml).warnings, []);
+  t.deepEqual(load(alone.replace('listen = "a:1"', 'listen = "b:1"')).warnings, []);
   t.deepEqual(load(toml.replace('"a:1", "b:1", "c:1"', '"a:1"')).warnings, []);
+});
+
+test('by default the seeds found the cluster together, up to three', (t) => {
+  const foundersOf = (seeds: string): number =>
+    loadConfig({ environment: { MEMDB_CLUSTER_SEEDS: seeds }, machine }).config.cluster.founders;
+  t.deepEqual(['a:1', 'a:1,b:1', 'a:1,b:1,c:1', 'a:1,b:1,c:1,d:1'].map(foundersOf), [1, 2, 3, 3]);
+});
+
+test('by default max_memory fits the container, or the part of the machine that other seeds leave', (t) => {
+  const GiB = 2 ** 30;
+  const MiBOf = (facts: object, environment = {}): number =>
+    loadConfig({ environment, machine: { ...machine, memoryBytes: 4 * GiB, ...facts } }).config.storage.memoryBytesMax /
+    2 ** 20;
+  t.is(MiBOf({}), 3200);
+  t.is(MiBOf({}, { MEMDB_CLUSTER_SEEDS: '127.0.0.1:10000,db2:10000' }), 3200);
+  t.is(MiBOf({}, { MEMDB_CLUSTER_SEEDS: '127.0.0.1:10000,127.0.0.1:10001,localhost:10002' }), 717);
+  t.is(MiBOf({}, { MEMDB_NODE_PROCESSES: '2' }), 2676);
+  t.is(MiBOf({ memoryLimitBytes: GiB }), 426);
+  t.is(MiBOf({ memoryLimitBytes: GiB / 4 }), 64);
+  t.is(MiBOf({ memoryBytes: 64 * GiB }), 16_384);
+  t.is(MiBOf({}, { MEMDB_STORAGE_MAX_MEMORY: '0' }), 0);
+  t.is(MiBOf({}, { MEMDB_STORAGE_EVICTION: 'lru' }), 3200);
 });
 
 test('an unsupported value that older releases accepted is lowered with a warning', (t) => {

@@ -5,6 +5,7 @@ import { parseBytes } from '../../src/config/units.js';
 import { containerMemory } from '../../src/platform/process/container-memory.js';
 
 const MiB = 2 ** 20;
+const UNLIMITED = { 'storage.max_memory': '0' };
 
 function warningAt(limit: string, settings: Record<string, string> = {}): string {
   const flags = Object.entries(settings).map(([key, value]) => ({ flag: '--set', key, value }));
@@ -25,6 +26,8 @@ test('the memory limit of a container is the lowest of its cgroup and all ancest
       usedBytes: 7,
     });
   }
+  for (const max of ['max', 300 * MiB])
+    t.is(memory('0::/\n', { 'memory.max': max, 'memory.high': 100 * MiB })?.limitBytes, 100 * MiB);
   const first = '5:cpu,cpuacct:/other\n4:memory:/docker/id\n0::/\n';
   t.is(memory(first, { 'memory/memory.limit_in_bytes': '9223372036854771712\n' }), undefined);
   for (const group of ['memory', 'memory/docker/id']) {
@@ -34,7 +37,7 @@ test('the memory limit of a container is the lowest of its cgroup and all ancest
 });
 
 test('a server warns if its data may outgrow its container, and following the advice ends the warning', (t) => {
-  const cases = [{}, { 'storage.max_memory': '1GiB' }, { 'node.processes': '3' }, { 'storage.max_entries': '5' }];
+  const cases = [UNLIMITED, { 'storage.max_memory': '1GiB' }, { ...UNLIMITED, 'node.processes': '3' }];
   for (const limit of ['100MiB', '256MiB', '1GiB']) {
     for (const settings of cases) {
       const warning = warningAt(limit, settings);
@@ -44,14 +47,15 @@ test('a server warns if its data may outgrow its container, and following the ad
       t.is(warningAt(raised, { ...settings, 'storage.max_memory': advised }), '', warning);
     }
   }
-  t.is(warningAt('32GiB'), '', 'more than a node can hold');
-  t.not(warningAt('32GiB', { 'node.processes': '2' }), '');
+  t.is(warningAt('1GiB'), '');
+  t.is(warningAt('32GiB', UNLIMITED), '', 'more than a node can hold');
+  t.not(warningAt('32GiB', { ...UNLIMITED, 'node.processes': '2' }), '');
 });
 
 test('the max_memory of the Kubernetes manifest fits its memory limit', (t) => {
   const manifest = readFileSync(new URL('../../../etc/kubernetes/memdb.yaml', import.meta.url), 'utf8');
   const limit = /MEMDB_STORAGE_MAX_MEMORY.*?limits:\s+memory: (\w+)/s.exec(manifest)?.[1] ?? '';
   const bound = /MEMDB_STORAGE_MAX_MEMORY, value: (\w+)/.exec(manifest)?.[1] ?? '';
-  t.not(warningAt(limit), '');
+  t.not(warningAt(limit, UNLIMITED), '');
   t.is(warningAt(limit, { 'storage.max_memory': bound }), '');
 });

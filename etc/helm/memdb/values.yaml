@@ -47,7 +47,8 @@ encryption:
   existingSecret: ""
 
 tls:
-  enabled: false
+  # It has no default, and must be stated. true encrypts all ports. false sends data and passwords in the clear.
+  # enabled: true
   # A secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. Empty: the chart makes the secret NAME-tls
   # once, with an authority of its own, for ten years.
   existingSecret: ""

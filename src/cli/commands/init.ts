@@ -1,10 +1,11 @@
 import { join } from 'node:path';
-import { type Command, Option } from 'commander';
-import { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN } from '../../config/processes.js';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { MemDbConfig } from '../../config/config.js';
+import { AUTO_PROCESSES_MAX, MEMORY_BYTES_MAX, MEMORY_BYTES_MIN } from '../../config/processes.js';
 import { machineBytesFor, maxMemoryOfMachine } from '../../config/resident-memory.js';
 import { formatBytes, parseBytes } from '../../config/units.js';
 import { showBytes } from '../../model/byte-text.js';
-import { applicationBytesWithin, dataBytesWithin } from '../../model/planned-shares.js';
+import { applicationBytesWithin, dataBytesWithin, PLANNED_BYTES_MAX } from '../../model/planned-shares.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { PreparedMachine } from '../setup/cluster-folder.js';
@@ -12,11 +13,16 @@ import { type Machine, parseAliases, parseMachines } from '../setup/machine.js';
 import { configIn, SEEDS_MAX } from '../setup/machine-files.js';
 import { type InitAction, nextSteps } from '../setup/next-steps.js';
 
+/** With less, the runtime of a further process takes too large a part of the memory. */
+const MACHINE_BYTES_PER_CORE_MIN: number = 4 * 2 ** 30;
+const FIRST_APPLICATION_BYTES: number = 512 * 2 ** 20;
+
 interface InitOptions {
   readonly to: string;
   readonly name?: string;
   readonly memory?: string;
   readonly machineMemory?: string;
+  readonly machineCores?: number;
   readonly ipv6?: true;
   readonly alias?: readonly string[];
   readonly dropAlias?: readonly string[];
@@ -36,10 +42,18 @@ export function registerInit(program: Command, context: CliContext): void {
     .addOption(
       new Option(
         '--machine-memory <size>',
-        'the memory of each machine, such as 4GiB, from which storage.max_memory follows',
+        'the memory of each machine, such as 4GiB, from which storage.max_memory and node.processes follow',
       ).conflicts('memory'),
     )
-    .option('--memory <size>', 'or storage.max_memory itself, such as 2GiB (default: no limit)')
+    .option(
+      '--memory <size>',
+      'or storage.max_memory itself, such as 2GiB (default: what fits the machine, up to 16 GiB)',
+    )
+    .option(
+      '--machine-cores <count>',
+      'the cores of each machine: a process runs on each, as far as each gets 4 GiB',
+      parseCores,
+    )
     .option('--ipv6', 'machines that are given by name listen on IPv6 too')
     .option(
       '--alias <host>',
@@ -60,6 +74,7 @@ export function registerInit(program: Command, context: CliContext): void {
         'name',
         'memory',
         'machineMemory',
+        'machineCores',
         'ipv6',
       ]),
     )
@@ -71,11 +86,12 @@ export function registerInit(program: Command, context: CliContext): void {
           : options.keys === undefined
             ? 'create'
             : 'authority';
-      const machines = await prepare(parseMachines(hosts), withMemoryLimit(options), context);
-      const room = action === 'renew' ? '' : roomText(machines, context);
-      const warnings = action === 'create' ? warningsAbout(machines, context) : [];
+      const machines = await prepare(parseMachines(hosts), withSize(options), context);
+      const { config, warnings: ofSettings } = configIn(machines[0].folder, context.io);
+      const room = action === 'renew' ? '' : roomText(config);
+      const warnings = action === 'create' ? [...ofSettings, ...warningsAbout(machines)] : [];
       for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
-      const next = nextSteps(action, machines);
+      const next = nextSteps(action, machines, applicationSize(config));
       context.report.result(
         { directory: options.to, machines: machines.map((machine) => ({ ...machine })), next, warnings },
         `${summary(action, machines, options.to, room)}\n\n${next.map((step) => `  ${step}\n`).join('')}`,
@@ -83,25 +99,54 @@ export function registerInit(program: Command, context: CliContext): void {
     });
 }
 
-function withMemoryLimit({ machineMemory, ...options }: InitOptions): InitOptions {
-  if (machineMemory === undefined) return options;
+/** Turns what is known of the machines into `storage.max_memory` and `node.processes`. */
+function withSize({ machineMemory, machineCores, ...options }: InitOptions): InitOptions & { processes?: number } {
+  if (machineMemory === undefined) {
+    if (machineCores !== undefined)
+      throw new CliError('usage', ExitCode.usage, '--machine-cores needs --machine-memory');
+    return options.memory === undefined
+      ? options
+      : { ...options, processes: processesFor(parseBytes(options.memory) ?? 0) };
+  }
   // As Kubernetes and free(1) write it, "4Gi" means "4GiB".
-  const bytes = maxMemoryOfMachine(parseBytes(machineMemory.replace(/i$/, 'iB')) ?? 0);
-  if (bytes < MEMORY_BYTES_MIN) {
+  const machineBytes = parseBytes(machineMemory.replace(/i$/, 'iB')) ?? 0;
+  if (maxMemoryOfMachine(machineBytes) < MEMORY_BYTES_MIN) {
     const message = `--machine-memory must be a size of ${formatBytes(machineBytesFor(MEMORY_BYTES_MIN))} or more, such as 4GiB`;
     throw new CliError('usage', ExitCode.usage, message);
   }
-  return { ...options, memory: formatBytes(Math.min(bytes, MEMORY_BYTES_MAX)) };
+  const byCores = Math.min(
+    machineCores ?? 1,
+    Math.floor(machineBytes / MACHINE_BYTES_PER_CORE_MIN),
+    AUTO_PROCESSES_MAX,
+  );
+  const processes = Math.max(byCores, processesFor(maxMemoryOfMachine(machineBytes)));
+  const bytes = Math.min(maxMemoryOfMachine(machineBytes, processes), processes * MEMORY_BYTES_MAX);
+  return { ...options, processes, memory: formatBytes(bytes) };
 }
 
-function roomText(machines: readonly PreparedMachine[], { io }: CliContext): string {
-  const bytes = configIn(machines[0].folder, io).config.storage.memoryBytesMax;
+function parseCores(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('It must be a whole number, such as 8.');
+  return Number(text);
+}
+
+function processesFor(maxMemoryBytes: number): number {
+  return Math.min(Math.max(1, Math.ceil(maxMemoryBytes / PLANNED_BYTES_MAX)), AUTO_PROCESSES_MAX);
+}
+
+function roomText({ node: { processes, listen }, storage: { memoryBytesMax: bytes } }: MemDbConfig): string {
   if (bytes === 0) return '';
-  const more =
-    bytes < MEMORY_BYTES_MAX
+  const inAll = (within: (bytes: number) => number): string => showBytes(processes * within(bytes / processes));
+  const ports =
+    processes === 1
       ? ''
-      : ' A node holds no more, so raise node.processes and that limit to use a larger machine.';
-  return `With a storage.max_memory of ${formatBytes(bytes)}, a node has room for applications with limits of ${showBytes(applicationBytesWithin(bytes))} together, or for ${showBytes(dataBytesWithin(bytes))} of plain keys.${more}\n`;
+      : ` It runs ${processes} processes, on the ports ${listen.port} to ${listen.port + processes - 1}.`;
+  return `With a storage.max_memory of ${formatBytes(bytes)}, a machine has room for applications with limits of ${inAll(applicationBytesWithin)} together, or for ${inAll(dataBytesWithin)} of plain keys.${ports}\n`;
+}
+
+/** A limit for a first application. It fits the smallest node if the memory of the machines is not known. */
+function applicationSize({ node, storage }: MemDbConfig): string {
+  const bytes = applicationBytesWithin(storage.memoryBytesMax / node.processes || MEMORY_BYTES_MIN);
+  return formatBytes(Math.min(FIRST_APPLICATION_BYTES, 2 ** Math.floor(Math.log2(bytes))));
 }
 
 async function prepare(
@@ -121,17 +166,14 @@ async function prepare(
   if (renew) return await folder.renew(hosts, aliases, dropAlias ?? []);
   if (add) return await folder.add(machines, { ...settings, aliases });
   return await folder.create(
-    { name: 'memdb', memory: '0', ipv6: false, ...settings, founders: hosts, aliases },
+    { name: 'memdb', memory: 'auto', processes: 1, ipv6: false, ...settings, founders: hosts, aliases },
     machines,
     keys,
   );
 }
 
-function warningsAbout(machines: readonly PreparedMachine[], { io }: CliContext): string[] {
-  const loaded = configIn(machines[0].folder, io);
-  const warnings = [...loaded.warnings];
-  if (loaded.config.storage.memoryBytesMax === 0)
-    warnings.push('without --machine-memory or --memory, a node grows until the kernel ends it');
+function warningsAbout(machines: readonly PreparedMachine[]): string[] {
+  const warnings: string[] = [];
   if (machines.length < 3) warnings.push('a cluster needs three machines to survive the loss of one');
   if (new Set(machines.map(({ zone }) => zone)).size === 2)
     warnings.push('a cluster needs three zones to survive the loss of one');

@@ -1,3 +1,4 @@
+import { totalmem } from 'node:os';
 import { type Command, Option } from 'commander';
 import { ConfigError } from '../../config/config-error.js';
 import { type ConfigSources, type LoadedConfig, loadConfig } from '../../config/load-config.js';
@@ -6,6 +7,7 @@ import { clearIfLeft } from '../../daemon/left-directory.js';
 import { loadEncryptionKeys } from '../../daemon/load-encryption-keys.js';
 import { loadKeys } from '../../daemon/load-keys.js';
 import { faultsOfNodeCertificate, loadNodeTls } from '../../daemon/node-tls.js';
+import { missingTlsWarning, requireTlsOfNewNode } from '../../daemon/plain-ports.js';
 import type { RunServerOptions } from '../../daemon/run-server.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { containerMemory } from '../../platform/process/container-memory.js';
@@ -89,12 +91,19 @@ async function checkConfig(loaded: LoadedConfig, context: CliContext): Promise<v
       listStoredFiles(context.io.openDirectory(processDirectory(node.dataDir, process)), encryption.keys);
   }
   const tls = loadNodeTls(loaded.config, context.io);
+  requireTlsOfNewNode(loaded.config, context.io);
   const faults = await faultsOfNodeCertificate(loaded.config, tls, context.io);
   // The Redis clients of a node that is alone may know it by another name, and trust an authority that it does not.
   const isAlone = loaded.config.cluster.seeds.length === 0 && loaded.config.tls.caFile === undefined;
   if (faults.length > 0 && !isAlone)
     throw new ConfigError(faults.map((message) => ({ source: 'tls.cert', key: 'tls.cert', message })));
-  const warnings = [...loaded.warnings, ...keys.warnings, ...encryption.warnings, ...(tls?.warnings ?? []), ...faults];
+  const warnings = [
+    ...loaded.warnings,
+    ...keys.warnings,
+    ...encryption.warnings,
+    ...(tls?.warnings ?? []),
+    ...faults,
+  ].concat(missingTlsWarning(loaded.config) ?? []);
   for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
   context.report.result({ valid: true, warnings }, 'the configuration and the files that it names are valid\n');
 }
@@ -110,5 +119,8 @@ function clearDataDirectory(directory: string, context: CliContext): void {
 function configSourcesOf(options: ServerOptions, io: CliIo): ConfigSources {
   const named = namedFlags.map(([option, key]) => ({ option, key, value: options[option] }));
   const sources = configSources(options.config, options.set, named, io);
-  return { ...sources, machine: { ...sources.machine, memoryLimitBytes: containerMemory()?.limitBytes } };
+  return {
+    ...sources,
+    machine: { ...sources.machine, memoryLimitBytes: containerMemory()?.limitBytes, memoryBytes: totalmem() },
+  };
 }

@@ -186,11 +186,12 @@ function planText(plan: ClusterPlan): string {
 
 function parsePlan(text: string): ClusterPlan | undefined {
   try {
-    const { name, memory, ipv6, founders, aliases } = JSON.parse(text) as Record<keyof ClusterPlan, unknown>;
+    const { name, memory, processes, ipv6, founders, aliases } = JSON.parse(text) as Record<keyof ClusterPlan, unknown>;
     if (typeof name !== 'string' || typeof memory !== 'string' || !Array.isArray(founders)) return undefined;
     return {
       name,
       memory,
+      processes: typeof processes === 'number' ? processes : 1,
       ipv6: ipv6 === true,
       founders: founders.map(String),
       aliases: Array.isArray(aliases) ? aliases.map(String) : [],

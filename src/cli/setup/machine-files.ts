@@ -20,6 +20,8 @@ export interface ClusterPlan {
   readonly name: string;
   /** `storage.max_memory`. */
   readonly memory: string;
+  /** `node.processes`. */
+  readonly processes: number;
   /** Whether machines with a name listen on IPv6 too. */
   readonly ipv6: boolean;
   /** The hosts that form the cluster. */
@@ -51,6 +53,7 @@ listen = ${at(local, 10_000)}
 advertise = ${at(host, 10_000)}
 http = ${at(local, 10_100)}
 zone = ${quote(zone)}
+processes = ${plan.processes}
 
 [cluster]
 name = ${quote(plan.name)}

@@ -4,8 +4,8 @@ import type { PreparedMachine } from './cluster-folder.js';
 /** What `memdb init` has done. */
 export type InitAction = 'create' | 'add' | 'renew' | 'authority';
 
-/** The shell commands that put the folders to use. */
-export function nextSteps(action: InitAction, machines: readonly PreparedMachine[]): string[] {
+/** The shell commands that put the folders to use. `applicationSize` is a limit for which a new cluster has room. */
+export function nextSteps(action: InitAction, machines: readonly PreparedMachine[], applicationSize: string): string[] {
   const start = action === 'renew' || action === 'authority' ? [] : ['--start'];
   const steps = machines.flatMap(({ host, folder }) => [
     [
@@ -18,7 +18,7 @@ export function nextSteps(action: InitAction, machines: readonly PreparedMachine
     ['ssh', `root@${host}`, 'memdb', 'install', shellWord(basename(folder)), ...start],
   ]);
   if (action === 'create')
-    steps.push(['ssh', `root@${machines[0].host}`, ...'memdb app create shop --memory 512MiB'.split(' ')]);
+    steps.push(['ssh', `root@${machines[0].host}`, ...`memdb app create shop --memory ${applicationSize}`.split(' ')]);
   return steps.map((words) => words.map(shellWord).join(' '));
 }
 

@@ -23,7 +23,7 @@ const NOTES: Readonly<Record<string, string>> = {
   cluster: '`founders` must not exceed the number of `seeds`. [Upgrading](upgrading.md) explains `format`.',
   auth: '[Access keys and rights](rights.md) describes that file.',
   storage: `- A segment must hold the longest record: \`segment_size\` ≥ \`max_value\` + \`max_key\` + 128 KiB.
-- [Eviction](memory.md#a-node) needs \`max_memory\` or \`max_entries\`, and four segments in \`max_memory\`.
+- [Eviction](memory.md#a-node) needs a \`max_memory\` or \`max_entries\` other than 0, and four segments in \`max_memory\`.
 - A \`max_memory\` up to 2 TiB and a \`max_key\` up to 65,535 bytes are accepted with a warning, and lowered to the allowed
   maximum. Longer keys that are already stored can still be listed, read and deleted.`,
   limits: `To raise \`max_value\`, first raise \`segment_size\` on all nodes. A value that does not fit a node's segments blocks

@@ -132,6 +132,7 @@ export class RealCluster {
           `[cluster]\nseeds = [${addresses.map((address) => `"${address}"`).join(', ')}]\n` +
           `founders = ${initialMembers}\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
           (place.checkout === undefined ? 'bootstrap_wait = "0s"\n' : '') +
+          (place.host === undefined ? '' : '[tls]\nplain = "accepted"\n') +
           `[auth]\nkeys_file = "${keysFile}"\n[storage]\nsegment_size = "1MiB"\n${options.storage ?? ''}[limits]\nmax_value = "64KiB"\n`,
       );
       return new RealServer(t, configFile, place);

@@ -47,7 +47,7 @@ const LEAST = { replicas: 1, redis: { enabled: false }, manager: { enabled: fals
 
 function valuesFile(t: ExecutionContext, values: object): string {
   const file = join(temporaryDirectory(t), 'values.json');
-  writeFileSync(file, JSON.stringify(values));
+  writeFileSync(file, JSON.stringify({ tls: { enabled: false }, ...values }));
   return file;
 }
 
@@ -107,6 +107,7 @@ test('values that cannot work are refused with advice', (t) => {
     [{ replicaCount: 5 }, /replicaCount/],
     [{ backup: { target: '/backup' } }, /backup.existingClaim/],
     [{ replicas: 0 }, /replicas/],
+    [{ tls: {} }, /tls\.enabled must be stated/],
   ] as const) {
     t.throws(() => render(t, values), { message });
   }
@@ -130,6 +131,14 @@ test('settings reach the nodes, and each installation gets keys of its own', (t)
   const keys = rings.flatMap((ring) => (['node', 'client', 'admin'] as const).flatMap((role) => ring.all(role)));
   t.is(new Set(keys.map(({ secret }) => String(secret))).size, 6);
   t.deepEqual(ofKind(render(t, { ...LEAST, tls: { enabled: true, existingSecret: 'mine' } }), 'Secret'), []);
+});
+
+test('without TLS, nodes and manager are told to accept plain connections', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const objects = render(t, {});
+  t.is(nodeConfig(objects).config.tls.plain, 'accepted');
+  const [manager] = ofKind(objects, 'Deployment')[0].spec.template.spec.containers;
+  t.like(environmentOf({ metadata: { namespace: 'shop' } }, manager), { MEMDB_MANAGER_PLAIN: 'accepted' });
 });
 
 test('only the nodes get the encryption key', (t) => {

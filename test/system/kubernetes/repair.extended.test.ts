@@ -18,7 +18,7 @@ test('the upgrade of a cluster that is down deletes its outdated pods, unless on
   await plane.makeRestrictedNamespace('shop');
   const kubectl = (...words: string[]): Promise<string> => plane.run('kubectl', '--namespace=shop', ...words);
   const helm = (verb: string, values: string): Promise<string> =>
-    plane.run('helm', '--namespace=shop', verb, 'memdb', CHART, `--set=${values}`);
+    plane.run('helm', '--namespace=shop', verb, 'memdb', CHART, `--set=tls.enabled=false,${values}`);
   const pods = async (): Promise<Document[]> => (await plane.call('GET', `${PODS}?labelSelector=app%3Dmemdb`)).items;
   const updated = async (): Promise<boolean[]> =>
     (await pods()).map(({ metadata }) => metadata.annotations?.try === 'second');

@@ -30,12 +30,20 @@ app.kubernetes.io/component: {{ index . 1 }}
 {{- .Values.tls.existingSecret | default (printf "%s-tls" (include "memdb.name" .)) -}}
 {{- end }}
 
+{{- define "memdb.requireTlsChoice" -}}
+{{- if not (kindIs "bool" .Values.tls.enabled) }}
+{{- fail "tls.enabled must be stated: --set tls.enabled=true, or false to send data and passwords in the clear. A release that runs without TLS needs false" }}
+{{- end }}
+{{- end }}
+
 {{/* The scheme of node.http, which has no TLS while plain connections are accepted. */}}
 {{- define "memdb.nodeScheme" -}}
+{{- include "memdb.requireTlsChoice" . -}}
 {{- ternary "HTTPS" "HTTP" (and .Values.tls.enabled (eq .Values.tls.plain "refused")) -}}
 {{- end }}
 
 {{- define "memdb.managerScheme" -}}
+{{- include "memdb.requireTlsChoice" . -}}
 {{- ternary "HTTPS" "HTTP" .Values.tls.enabled -}}
 {{- end }}
 

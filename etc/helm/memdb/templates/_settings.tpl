@@ -22,12 +22,14 @@ name pods that may not exist, so that founders which have lost their volumes fin
 - { name: MEMDB_TLS_KEY, value: /etc/memdb-tls/tls.key }
 - { name: MEMDB_TLS_CA, value: /etc/memdb-tls/ca.crt }
 - { name: MEMDB_TLS_PLAIN, value: {{ .Values.tls.plain }} }
+{{- else }}
+- { name: MEMDB_TLS_PLAIN, value: accepted }
 {{- end }}
 {{- end }}
 
 {{/* The value `config`, as environment variables. */}}
 {{- define "memdb.configEnvironment" -}}
-{{- $owned := list "node.data_dir" "node.listen" "node.advertise" "node.http" "node.zone" "node.host" "node.processes" "cluster.seeds" "cluster.founders" "auth.keys_file" "storage.encryption_key_file" "tls.cert" "tls.key" "tls.ca" "tls.plain" "redis.listen" "redis.sentinel_listen" "redis.cluster_listen" "manager.listen" "manager.grpc_listen" "manager.cert_file" "manager.key_file" -}}
+{{- $owned := list "node.data_dir" "node.listen" "node.advertise" "node.http" "node.zone" "node.host" "node.processes" "cluster.seeds" "cluster.founders" "auth.keys_file" "storage.encryption_key_file" "tls.cert" "tls.key" "tls.ca" "tls.plain" "redis.listen" "redis.sentinel_listen" "redis.cluster_listen" "manager.listen" "manager.grpc_listen" "manager.cert_file" "manager.key_file" "manager.plain" -}}
 {{- range $section, $settings := .Values.config }}
 {{- range $key, $value := $settings }}
 {{- $name := printf "%s.%s" $section $key }}

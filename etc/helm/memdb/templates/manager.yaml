@@ -44,6 +44,8 @@ spec:
             {{- if .Values.tls.enabled }}
             - { name: MEMDB_MANAGER_CERT_FILE, value: /etc/memdb-tls/tls.crt }
             - { name: MEMDB_MANAGER_KEY_FILE, value: /etc/memdb-tls/tls.key }
+            {{- else if not (regexMatch "^v?0\\.[0-8]\\." (toString .Values.image.tag)) }}
+            - { name: MEMDB_MANAGER_PLAIN, value: accepted }
             {{- end }}
             {{- with include "memdb.configEnvironment" . | trim }}
             {{- nindent 12 . }}
