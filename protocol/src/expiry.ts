@@ -23,7 +23,14 @@ export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
  */
 export function lifetimeUntil(expiresAtMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
   const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs));
-  return isAbsolute || ttlMs > TTL_MS_MAX ? { expiresAt: new Date(Math.ceil(expiresAtMs)) } : { ttlMs };
+  // A client refuses such a time as a slip, but Redis takes it for one that has passed.
+  const ms = isUnixSeconds(expiresAtMs) ? 1 : Math.ceil(expiresAtMs);
+  return isAbsolute || ttlMs > TTL_MS_MAX ? { expiresAt: new Date(ms) } : { ttlMs };
+}
+
+/** Whether a time in Unix milliseconds, in early 1970, would be a likely one as seconds: from 2001 to 2286. */
+export function isUnixSeconds(ms: number): boolean {
+  return ms >= 1e9 && ms < 1e10;
 }
 
 const MONTHS = 'january february march april may june july august september october november december'.split(' ');

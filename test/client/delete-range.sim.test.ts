@@ -1,4 +1,4 @@
-import type { Database, MemDbError } from '@memdb/client';
+import { type Database, keyOf, type MemDbError, prefixOf } from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import { createApplication } from '../provisioning/staged-applications.js';
 import { all, staged } from './support/staged.js';
@@ -59,6 +59,25 @@ for (const number of [0, 3, 16]) {
     },
   );
 }
+
+staged('deleteRange takes keys with parts by whole parts, and by bounds of their type', {}, async (t, { db }) => {
+  const days = [1, 2, 3].map((day) => new Date(Date.UTC(2027, 0, day)));
+  for (const database of [db.database(0), db.atomic()]) {
+    await database.setMany(pairsOf(['acme', 'acme-eu'].flatMap((name) => days.map((day) => keyOf(name, day, 'id')))));
+    const prefix = prefixOf('acme');
+    for (const [options, message] of [
+      [{ prefix: keyOf('acme') }, /ends inside a part/],
+      [{ prefix: keyOf('acme', days[0]) }, /ends inside a part/],
+      [{ prefix, end: keyOf('acme', days[0].getTime()) }, /part 2 of a bound is an integer, .* it is a date/],
+      [{ prefix, end: keyOf('acme', '2027') }, /is a string/],
+      [{ prefix, start: keyOf(days[2]) }, /outside its prefix/],
+    ] as const)
+      await t.throwsAsync(database.deleteRange(options), { code: 'bad-request', message });
+    t.is(await database.deleteRange({ prefix, end: keyOf('acme', days[1]) }), 1);
+    t.is(await database.deleteRange({ prefix }), 2);
+    t.is((await keysOf(database)).length, 3);
+  }
+});
 
 staged('a deleteRange that fails after some keys says so, and its repeat deletes the rest', {}, async (t, stage) => {
   for (const number of [0, 16]) {

@@ -292,6 +292,15 @@ test('set stores the input and the defaults that the schema takes, and nothing t
   });
 });
 
+test('an update refuses a change to a computed field, also if the schema passes unknown fields on', async (t) => {
+  const order = z.looseObject({ net: z.number() }).transform((one) => ({ ...one, total: one.net * 2 }));
+  for (const stored of [{ net: 50 }, { net: 50, total: 100 }])
+    await t.throwsAsync(
+      updated(order, stored, (one) => ({ ...one, total: 80 })),
+      REFUSED,
+    );
+});
+
 test('an asynchronous schema has its defaults stored too', async (t) => {
   const schema = z.object({ id, n: z.int() }).refine(async ({ n }) => n > 0);
   t.deepEqual(Object.keys(JSON.parse(await new JsonCodec(schema).encode({ n: 1 }))), ['n', 'id']);

@@ -144,6 +144,11 @@ for (const number of [0, 16])
       t.like(await database.getVersion('b'), { value: '"xxx"', expiresAt });
       await Promise.all([append({ expiresAt: new Date(1000) }), append()]);
       t.like(await database.getVersion('b'), { value: '"x"', expiresAt: undefined });
+      const ends = [new Date(1000), new Date(1000), expiresAt, expiresAt];
+      t.deepEqual(
+        await Promise.all(ends.map((end) => database.json<number>().update('c', next, { expiresAt: end }))),
+        [1, 1, 1, 2],
+      );
     }));
 
 test('updates whose time ends while their write is refused fail with that refusal', async (t) => {

@@ -290,6 +290,22 @@ test('operations of a batch on one key keep their order', async (t) => {
   t.deepEqual(done, ['delete', 'set']);
 });
 
+test('a batch fails with its first problem and all results, as 504 if a write may have taken effect', async (t) => {
+  const set = async (key: string | Uint8Array): Promise<void> => {
+    if (`${key}` === 'full') throw new MemDbError('memory-full', 'Full.', { outcome: 'not-applied' });
+  };
+  const app = managerApp({ set });
+  const store = (...keys: string[]) =>
+    app.ask('POST', '/v1/batch', JSON.stringify({ operations: keys.map((key) => ({ do: 'set', key, value: 'v' })) }));
+  const [whole, none, partial] = [await store('a'), await store('full'), await store('a', 'full')];
+  t.deepEqual([whole.status, none.status, partial.status], [200, 503, 504]);
+  t.like(await partial.json(), {
+    code: 'memory-full',
+    outcome: 'unknown',
+    results: [{ status: 204 }, { status: 503 }],
+  });
+});
+
 test('a request without a body may have a JSON Content-Type', async (t) => {
   const app = managerApp({ change: async () => ({ sum: 1n }), contains: async () => true, delete: async () => {} });
   const json = { 'Content-Type': 'application/json' };

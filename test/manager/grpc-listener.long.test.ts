@@ -67,7 +67,8 @@ test('gRPC errors carry their outcome, and an unknown outcome never gets a code 
   failure = new TypeError('a planted defect') as unknown as MemDbError;
   const { code, failure: reported } = await failureOf(db.set({ key }));
   t.deepEqual([code, reported.code, reported.outcome], [Code.Internal, 'internal', Outcome.UNKNOWN]);
-  const { results } = await db.setMany({ entries: [{ key }] });
+  t.is((await failureOf(db.setMany({ entries: [{ key }] }))).code, Code.Internal);
+  const { results } = await db.setMany({ entries: [{ key }], returnPartialSuccess: true });
   t.is(results[0]?.failure?.code, 'internal');
 });
 

@@ -14,7 +14,7 @@ import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../li
 import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
 import { type Answer, senderOf } from '../requests/idempotency.js';
-import { badRequest, dataProblemOf } from '../requests/problem.js';
+import { badRequest, batchProblemOf, dataProblemOf, type Problem } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { callerKey, principalOfCall } from './caller.js';
 import { failureOf, problemToGrpcError } from './failures.js';
@@ -85,25 +85,30 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       context.budget.forceReserve(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
       return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
     },
-    getMany: async ({ keys, consistency }, call) => {
+    getMany: async ({ keys, consistency, returnPartialSuccess }, call) => {
       checkCount('keys', keys.length);
-      const results = keys.map((key) =>
-        get(key, consistency, call).then(
-          (value) => ({ result: { case: 'found' as const, value } }),
-          (error: unknown) => ({ result: { case: 'failure' as const, value: failureFrom(error) } }),
-        ),
+      const settled = await settleBatch(
+        keys.map((key) => get(key, consistency, call)),
+        false,
+        returnPartialSuccess,
       );
-      return { results: await Promise.all(results) };
+      return {
+        results: settled.map((one) => ({
+          result:
+            one.problem === undefined
+              ? { case: 'found' as const, value: one.value }
+              : { case: 'failure' as const, value: failureOf(one.problem) },
+        })),
+      };
     },
-    setMany: async ({ entries }, call) => {
+    setMany: async ({ entries, returnPartialSuccess }, call) => {
       checkCount('entries', entries.length);
-      const results = entries.map((entry) =>
-        set(entry, call).then(
-          () => ({}),
-          (error: unknown) => ({ failure: failureFrom(error) }),
-        ),
+      const settled = await settleBatch(
+        entries.map((entry) => set(entry, call)),
+        true,
+        returnPartialSuccess,
       );
-      return { results: await Promise.all(results) };
+      return { results: settled.map(({ problem }) => (problem === undefined ? {} : { failure: failureOf(problem) })) };
     },
     add: (request, call) => add(context, request, call),
     quorumGet: (request, call) => quorumGet(context, request, call),
@@ -134,6 +139,22 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return { keys: [...page.keys], cursor: page.cursor ?? '' };
     },
   };
+}
+
+/** Waits for the operations of a batch. If one has failed, so does the call, unless its caller `takesFailures`. */
+async function settleBatch<Value>(
+  operations: readonly Promise<Value>[],
+  isWrite: boolean,
+  takesFailures: boolean,
+): Promise<({ readonly value: Value; readonly problem: undefined } | { readonly problem: Problem })[]> {
+  const settled = (await Promise.allSettled(operations)).map((one) =>
+    one.status === 'fulfilled'
+      ? { value: one.value, problem: undefined }
+      : { problem: dataProblemOf(one.reason).problem },
+  );
+  const failure = takesFailures ? undefined : batchProblemOf(settled.map(({ problem }) => ({ isWrite, problem })));
+  if (failure !== undefined) throw problemToGrpcError(failure);
+  return settled;
 }
 
 async function add(

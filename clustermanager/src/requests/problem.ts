@@ -130,6 +130,24 @@ export function dataProblemOf(error: unknown): ReturnType<typeof problemOf> {
   };
 }
 
+/**
+ * The problem of a batch whose operations have these problems, or undefined if none has one. It is the first, with the outcome
+ * `unknown` if any write may have taken effect.
+ */
+export function batchProblemOf(
+  operations: readonly { readonly isWrite: boolean; readonly problem: Problem | undefined }[],
+): Problem | undefined {
+  const at = operations.findIndex(({ problem }) => problem !== undefined);
+  const first = operations[at]?.problem;
+  if (first === undefined) return undefined;
+  const mayHaveWritten = operations.some(({ isWrite, problem }) => isWrite && problem?.outcome !== 'not-applied');
+  const count = operations.filter(({ problem }) => problem !== undefined).length;
+  const summary = `${count} of ${operations.length} operations failed${mayHaveWritten ? ', and writes may have taken effect' : ''}`;
+  const detail = `${summary}. The first is at index ${at}: ${first.detail}`;
+  const [status, outcome] = mayHaveWritten ? [504, 'unknown' as const] : [first.status, first.outcome];
+  return buildProblem(status, first.code, detail, outcome, first.retryable);
+}
+
 function buildProblem(
   status: number,
   code: string,

@@ -123,12 +123,15 @@ async function useAll(t: ExecutionContext, transport: Transport, prefix: string)
   t.deepEqual([(await db.add({ key: count })).sum, (await db.add({ key: count, amount: -5n })).sum], [1n, -4n]);
 
   const entries = [{ key: b, value: next, ttl: { seconds: 60n } }, { key: new Uint8Array() }];
-  const { results: stored } = await db.setMany({ entries });
+  const { results: stored } = await db.setMany({ entries, returnPartialSuccess: true });
   t.deepEqual(
     stored.map(({ failure }) => failure?.code),
     [undefined, 'key-empty'],
   );
-  const { results: found } = await db.getMany({ keys: [b, keyOf('nothing'), new Uint8Array()] });
+  const { results: found } = await db.getMany({
+    keys: [b, keyOf('nothing'), new Uint8Array()],
+    returnPartialSuccess: true,
+  });
   const [there, absent, refused] = found.map(({ result }) => result);
   t.deepEqual(there?.case === 'found' ? there.value.value : undefined, next);
   t.true(there?.case === 'found' && there.value.expiresAt !== undefined);

@@ -220,7 +220,7 @@ test('get, explain, watch and the HTTP routes show a collection, or say that the
   const operations = ['shown:hash', 'shown:none'].map((key) => ({ do: 'get', key }));
   t.like(await json('/v1/batch', undefined, { operations }), { results: [{ code: 'wrong-type' }, { status: 404 }] });
   const keys = operations.map(({ key }) => btoa(key));
-  t.like(await json('/memdb.v1.KeyValue/GetMany', undefined, { keys }), {
+  t.like(await json('/memdb.v1.KeyValue/GetMany', undefined, { keys, returnPartialSuccess: true }), {
     results: [{ failure: { code: 'wrong-type' } }, { failure: undefined }],
   });
   const events = eventsOf(await ask('/v1/watch?key=shown:hash&collections=true'));

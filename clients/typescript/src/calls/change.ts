@@ -15,7 +15,7 @@ import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { checkedBytes, otherFieldsOf } from './arguments.js';
 import { type SerialOperation, serialKeyOperation } from './serial-operation.js';
-import { checkTtlMs } from './settings.js';
+import { checkExpiryMs, checkTtlMs } from './settings.js';
 
 /** An atomic, conditional update of one key; see `db.change`. */
 export interface Change {
@@ -168,9 +168,9 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
     const { unlessSet = false } = expiry;
     if (typeof unlessSet !== 'boolean') throw badArgument('unlessSet is true or false.');
     // The node that receives the change turns the time to live into an absolute expiry.
-    if ('ttlMs' in expiry) return { kind: 'at', ms: 0, unlessSet };
-    const ms = isDate(expiry.at) ? expiry.at.getTime() : Number.NaN;
-    if (ms > 0) return { kind: 'at', ms, unlessSet };
+    if ('ttlMs' in expiry && expiry.ttlMs !== undefined) return { kind: 'at', ms: 0, unlessSet };
+    const ms = 'at' in expiry && isDate(expiry.at) ? expiry.at.getTime() : Number.NaN;
+    if (ms > 0) return { kind: 'at', ms: checkExpiryMs(ms), unlessSet };
   }
   throw badArgument(`expiry is 'keep', 'never', { ttlMs } or { at: date }, not ${JSON.stringify(expiry)}.`);
 }

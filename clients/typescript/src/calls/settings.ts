@@ -1,5 +1,13 @@
 import { isDate } from 'node:util/types';
-import { Consistency, parseSecret, parseSeed, parseUrl, SECRET_BYTES, TTL_MS_MAX } from '@memdb/protocol';
+import {
+  Consistency,
+  isUnixSeconds,
+  parseSecret,
+  parseSeed,
+  parseUrl,
+  SECRET_BYTES,
+  TTL_MS_MAX,
+} from '@memdb/protocol';
 import { IN_FLIGHT_MAX } from '../connection/pending-replies.js';
 import { parseToken } from '../connection/session.js';
 import type { ClientOptions, ConnectOptions, ConsistencyLevel, CounterOptions, Settings } from '../options.js';
@@ -142,8 +150,16 @@ export function checkTtlMs(ttlMs: number | undefined): number {
 export function checkExpiresAt({ ttlMs, expiresAt }: CounterOptions): number {
   if (expiresAt === undefined) return 0;
   if (ttlMs !== undefined) throw badArgument('a value expires after ttlMs or at expiresAt: give one of them.');
-  if (isDate(expiresAt) && expiresAt.getTime() >= 1) return expiresAt.getTime();
+  if (isDate(expiresAt) && expiresAt.getTime() >= 1) return checkExpiryMs(expiresAt.getTime());
   throw badArgument(`expiresAt must be a Date after 1970, such as new Date('2027-01-31T12:00Z'), not ${expiresAt}.`);
+}
+
+/** Throws MemDbError for Unix seconds that were taken for milliseconds, with which a value would vanish at once. */
+export function checkExpiryMs(ms: number): number {
+  if (!isUnixSeconds(ms)) return ms;
+  throw badArgument(
+    `the expiry ${new Date(ms).toISOString()} is Unix seconds taken for milliseconds: write new Date(seconds * 1000).`,
+  );
 }
 
 /** Validates the options `ttlMs` and `expiresAt`, and returns both in milliseconds, with 0 for an absent one. */

@@ -2,9 +2,10 @@ import { isDate } from 'node:util/types';
 import type { ErrorCodeName } from '@memdb/protocol';
 import { MemDbError } from '@memdb/protocol';
 import { badArgument } from '../request/failures.js';
+import { textOf } from '../request/text.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
 import { JsonMerge, jsonOf } from './json-merge.js';
-import { nameOf, type Path, type Shape, shapeAt, shapeOf } from './json-shape.js';
+import { differences, nameOf, type Path, type Shape, shapeAt, shapeOf, shapeOfJson } from './json-shape.js';
 import { edited, exactJson, parseExactly } from './json-text.js';
 
 /** A schema of zod, valibot, arktype or any other library that follows https://standardschema.dev. */
@@ -29,6 +30,9 @@ export interface Encoded<Output> {
   readonly text: string;
   readonly value: Output;
 }
+
+/** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
+export type Updater<Output, Input> = (value: Output | undefined) => Input | Promise<Input>;
 
 const ISSUES_SHOWN = 3;
 const DATE_ADVICE = '. JSON holds a Date as text, so the schema must read it from text, as z.coerce.date() does.';
@@ -65,6 +69,24 @@ export class JsonCodec<Output, Input> {
 
   decode(bytes: Uint8Array | undefined): Output | undefined | Promise<Output> {
     return bytes && run(this.#read(parseExactly(bytes).parsed, 'wrong-type', 'The stored value'));
+  }
+
+  /** What the function of an update makes of a key's bytes. Throws MemDbError at once if `change` is no function. */
+  updateBy(change: Updater<Output, Input>): (bytes: Uint8Array | undefined) => Promise<Encoded<Output>> {
+    if (typeof change !== 'function')
+      throw badArgument('update takes a function, such as (value) => ({ ...value, isPaid: true }).');
+    return async (bytes) => {
+      const opened = await this.open(bytes);
+      const next = await change(opened.value);
+      if (next === undefined)
+        throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
+      return opened.encode(next);
+    };
+  }
+
+  /** Whether `value`, which `decode` has made of these bytes, is no longer what is stored. */
+  hasChanged(bytes: Uint8Array, value: Output): boolean {
+    return this.#schema !== undefined && differences(shapeOfJson(textOf(bytes).trim()), shapeOf(value)).length !== 0;
   }
 
   /** Begins an update of the value with these bytes. */

@@ -8,10 +8,13 @@ type Fields = readonly Pick<Part, 'path'>[];
  */
 export class UsedFields {
   readonly #watched: Fields;
+  readonly #areListed: boolean;
   readonly #unused: Set<Path> = new Set();
 
-  constructor(watched: Fields) {
+  /** Unless they `areListed`, the fields are not enumerable, so a schema gets only those that it names. */
+  constructor(watched: Fields, areListed = true) {
     this.#watched = watched;
+    this.#areListed = areListed;
   }
 
   /** Parses the JSON for the schema. Each watched field is a getter until its first use. */
@@ -42,7 +45,7 @@ export class UsedFields {
       set.call(this, stored);
       return stored;
     }
-    Object.defineProperty(holder, name, { get, set });
+    Object.defineProperty(holder, name, { get, set, enumerable: this.#areListed });
   }
 }
 

@@ -5,7 +5,7 @@ import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
-import type { StandardSchema } from './json-codec.js';
+import type { StandardSchema, Updater } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
 import { checkedResults, resultsOf } from './many-keys.js';
@@ -25,9 +25,6 @@ export interface JsonRow<Output> {
   readonly value: Output;
   readonly isFolder?: undefined;
 }
-
-/** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
-export type Updater<Output, Input> = (value: Output | undefined) => Input | Promise<Input>;
 
 /** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
@@ -155,15 +152,6 @@ export class JsonValues<Output, Input = Output> {
    * @example const { left } = await stock.update('tea', (item = { left: 0 }) => ({ left: item.left + 12 }));
    */
   async update(key: Key, change: Updater<Output, Input>, options?: CasOptions): Promise<Output> {
-    if (typeof change !== 'function')
-      throw badArgument('update takes a function, such as (value) => ({ ...value, isPaid: true }).');
-    const work = async (bytes: Uint8Array | undefined) => {
-      const opened = await this.#codec.open(bytes);
-      const next = await change(opened.value);
-      if (next === undefined)
-        throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
-      return opened.encode(next);
-    };
-    return this.#updates.run(key, work, options);
+    return this.#updates.run(key, this.#codec.updateBy(change), options);
   }
 }

@@ -123,17 +123,19 @@ export class SharedUpdates {
     const { clock } = this.#context.ports;
     const endMs = clock.monotonicMs() + ROUND_MS_MAX;
     const steps: Step[] = [];
-    let [bytes, mayHaveExpired] = [stored, false];
+    let bytes = stored;
+    let expiresAt: Date | undefined;
     for (const [at, update] of updates.entries()) {
       if (update.isEnded) continue;
-      // An update that keeps the expiry must not get one that has passed.
-      if (at !== 0 && (clock.monotonicMs() >= endMs || (mayHaveExpired && update.lifetime === undefined)))
-        return { steps, unrun: updates.slice(at) };
+      // No update may get a value that has expired. One that keeps the expiry leaves that question to the nodes' clocks.
+      const mayHaveExpired =
+        expiresAt !== undefined && (update.lifetime === undefined || expiresAt.getTime() <= (clock.wallMs?.() ?? 0));
+      if (at !== 0 && (clock.monotonicMs() >= endMs || mayHaveExpired)) return { steps, unrun: updates.slice(at) };
       const run = await this.#runOrLeave(line, update, bytes, bytes === stored);
       if (run !== undefined) steps.push({ update, run });
       if (run?.next === undefined) continue;
       bytes = bytesOf(run.next.text);
-      mayHaveExpired = update.lifetime?.expiresAt !== undefined;
+      expiresAt = update.lifetime?.expiresAt;
     }
     return { steps, unrun: [] };
   }

@@ -1,5 +1,7 @@
 import type { RespValue } from '@memdb/protocol';
 import { checkedBytes } from '../calls/arguments.js';
+import { Scan } from '../calls/scan.js';
+import { Collection } from '../collections/collection.js';
 import { type Command, type Commands, checkCollectionOptions } from '../collections/collection-commands.js';
 import { Hash } from '../collections/hash.js';
 import { List } from '../collections/list.js';
@@ -53,7 +55,7 @@ export const sortedSetIn = (access: CollectionAccess): TransactionSortedSet =>
   handleOf(SortedSet, SORTED_SET_WRITES, access);
 export const listIn = (access: CollectionAccess): TransactionList => handleOf(List, LIST_WRITES, access);
 
-/** The usual handle, whose `writes` are those of a second handle that only collects their commands. */
+/** The calls of the usual handle. Its `writes` go to a second handle, which only collects their commands. */
 function handleOf<Handle>(
   Type: new (commands: Commands, readElement: ReadReply<unknown>) => object,
   writes: readonly string[],
@@ -64,13 +66,31 @@ function handleOf<Handle>(
     string,
     (...args: unknown[]) => Promise<unknown>
   >;
-  const calls = [...COMMON_WRITES, ...writes].map((name) => [
-    name,
-    (...args: unknown[]) => access.require(writer[name]?.(...args) as Promise<unknown>),
-  ]);
-  return Object.assign(new Type(readingCommands(access), readElement), Object.fromEntries(calls), {
-    asBytes: () => handleOf(Type, writes, access, readBytes),
-  });
+  const reader = new Type(readingCommands(access), readElement) as typeof writer;
+  const callOf = (name: string, args: unknown[]): unknown => {
+    if (name === 'asBytes') return handleOf(Type, writes, access, readBytes);
+    if (writes.includes(name) || COMMON_WRITES.some((write) => write === name))
+      return access.require(writer[name]?.(...args) as Promise<unknown>);
+    const result = reader[name]?.(...args) as Promise<unknown> | Scan<unknown, unknown>;
+    if (result instanceof Scan) return handledScan(result);
+    if (name.startsWith('pop')) access.require(result);
+    return handled(result);
+  };
+  const names = [Type, Collection].flatMap(({ prototype }) => Object.getOwnPropertyNames(prototype));
+  return Object.fromEntries(names.map((name) => [name, (...args: unknown[]) => callOf(name, args)])) as Handle;
+}
+
+/** A conflict or a timeout rejects all reads of a request. A function that awaits them in turn sees only the first rejection. */
+export function handled<Result>(promise: Promise<Result>): Promise<Result> {
+  promise.catch(noop);
+  return promise;
+}
+
+function noop(): void {}
+
+function handledScan(scan: Scan<unknown, unknown>): Scan<unknown, unknown> {
+  const next = scan.next.bind(scan);
+  return Object.assign(scan, { next: () => handled(next()) });
 }
 
 function collectingCommands(access: CollectionAccess): Commands {
@@ -97,9 +117,7 @@ function readingCommands(access: CollectionAccess): Commands {
     createSeries: () => query,
     execute: (command, read, options) => {
       checkCollectionOptions(options);
-      const popped = pop(access, command).then(read);
-      access.require(popped);
-      return popped;
+      return pop(access, command).then(read);
     },
   };
 }

@@ -4,7 +4,7 @@ import type { ReadOptions } from '@memdb/client';
 import type { Principal } from '../../auth/tokens.js';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
-import { dataProblemOf } from '../../requests/problem.js';
+import { batchProblemOf, dataProblemOf, type Problem } from '../../requests/problem.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
@@ -19,7 +19,8 @@ const batchRoute = {
   method: 'post',
   path: '/v1/batch',
   operationId: 'runBatch',
-  summary: 'Many operations at once, in their order on each key; each has a result of its own, and some may fail',
+  summary:
+    'Many operations at once, in their order on each key; if one fails, so does the request, and its problem has all results',
   request: { query: noQuery, body: jsonBody(batchSchema) },
   responses: responses(batchResultsSchema, 'a result for each operation, in their order'),
 } as const;
@@ -28,10 +29,14 @@ export function registerBatch(api: Api, context: DataContext): void {
   api.openapi(route({ ...batchRoute, middleware: limitJson(context) }), async (request) => {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
     const budget = new ReplyBudget(context.budget, request.env?.outgoing);
+    const problems = new Map<BatchOperation, Problem>();
     const resultOf = (operation: BatchOperation, key: Uint8Array): Promise<BatchResult> =>
       runBatchOperation(operation, key, { consistency }, context, request.get('principal'), budget).catch(
         (error: unknown) => {
-          const { status, code, outcome, detail } = dataProblemOf(error).problem;
+          const { problem } = dataProblemOf(error);
+          const { status, code, outcome, detail } = problem;
+          // An absent key is an answer.
+          if (status !== 404) problems.set(operation, problem);
           return { status, code, outcome, detail };
         },
       );
@@ -47,7 +52,13 @@ export function registerBatch(api: Api, context: DataContext): void {
         return result;
       }),
     );
-    return budget.answer({ results }) as never;
+    const problem = batchProblemOf(
+      operations.map((one, at) => ({
+        isWrite: one.do !== 'get' && results[at]?.status !== 404,
+        problem: problems.get(one),
+      })),
+    );
+    return budget.answer({ ...problem, results }, problem?.status) as never;
   });
 }
 

@@ -43,10 +43,11 @@ export class ReplyBudget implements ReplyBound {
   }
 
   /** Builds the JSON response, and grows the request's memory reservation to cover its size. */
-  answer(body: object): Response {
+  answer(body: object, status = 200): Response {
     const bytes = Buffer.from(JSON.stringify(body));
     this.#addToReservation(Math.max(0, bytes.length - this.#bytes));
-    return new Response(bytes, { headers: { ...NO_STORE_HEADERS, 'Content-Type': 'application/json' } });
+    const type = status === 200 ? 'application/json' : 'application/problem+json';
+    return new Response(bytes, { status, headers: { ...NO_STORE_HEADERS, 'Content-Type': type } });
   }
 
   /** Adds `bytes` to the total size of the replies, and reserves memory for that total once it is large enough. */

@@ -1,14 +1,15 @@
-import { MemDbError, withoutOutcome } from '@memdb/protocol';
+import { byteText, MemDbError, withoutOutcome } from '@memdb/protocol';
 import { checkOptions } from '../../calls/call-options.js';
 import type { WriteOptions } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
 import { bytesOf } from '../../request/text.js';
 import type { KeyCalls } from '../key-calls.js';
 import type { Outcome } from '../many-keys.js';
+import { checkDeletedParts, type DeletedBounds } from './deleted-parts.js';
 import { type RangeOptions, rangeTermsOf } from './range-options.js';
 import type { RangeRow, RangeScan } from './range-scan.js';
 
-/** The keys that `deleteRange` deletes. At least one bound must be given, and not be empty. */
+/** The keys that `deleteRange` deletes. At least one bound must be given, and none may be undefined or empty. */
 export interface DeleteRangeOptions extends WriteOptions, Pick<RangeOptions, 'prefix' | 'start' | 'end'> {}
 
 /** Deletes keys, and tells for each whether it counts. */
@@ -30,23 +31,39 @@ export async function deleteRange(
   checkOptions('deleteRange', options);
   const { prefix, start, end, ...ofWrites } = options ?? {};
   const { consistency: _, ...ofListing } = options ?? {};
-  const terms = rangeTermsOf(ofListing, '');
-  if (terms.prefix === '' && terms.from === '' && end === undefined)
-    throw badArgument(
-      'deleteRange needs a prefix, a start or an end that is not empty, so that no slip deletes all keys.',
-    );
+  const checkKey = checkDeletedParts(boundsOf(ofListing));
+  if (checkKey !== undefined)
+    for await (const keys of stepsOf(database, ofListing)) for (const key of keys) checkKey(byteText(key));
   let count = 0;
   try {
     for await (const keys of stepsOf(database, ofListing)) {
       const outcomes = await deleteKeys(keys, ofWrites);
       count += outcomes.filter(({ value }) => value).length;
-      const errors = outcomes.flatMap(({ error }) => error ?? []);
+      // Only a lock refuses a deletion as `wrong-type`, and it stays.
+      const errors = outcomes.flatMap(({ error }) => (error === undefined || error.code === 'wrong-type' ? [] : error));
       if (errors.length !== 0) throw errors.find(({ outcome }) => outcome === 'unknown') ?? errors[0];
     }
     return count;
   } catch (error) {
     throw count !== 0 && error instanceof MemDbError ? partialError(error, count) : error;
   }
+}
+
+/** Throws MemDbError for bounds that would take more than their caller can have meant. */
+function boundsOf(options: RangeOptions): DeletedBounds {
+  const { prefix, from, to } = rangeTermsOf(options, '');
+  const given = Object.entries({ prefix, start: from, end: to }).filter(([name]) => name in options);
+  if (given.length === 0)
+    throw badArgument('deleteRange needs a prefix, a start or an end, so that no slip deletes all keys.');
+  for (const [name, bound] of given) {
+    if (bound === '' || options[name as keyof RangeOptions] === undefined)
+      throw badArgument(`the ${name} of deleteRange is undefined or empty. Leave it out if the range has none.`);
+    if (!bound.startsWith(prefix))
+      throw badArgument(
+        `the ${name} of deleteRange lies outside its prefix. It is a whole key, and begins with the prefix.`,
+      );
+  }
+  return { prefix, ends: given.flatMap(([name, bound]) => (name === 'prefix' ? [] : bound)) };
 }
 
 async function* stepsOf(database: Listings, options: RangeOptions): AsyncGenerator<Uint8Array[]> {

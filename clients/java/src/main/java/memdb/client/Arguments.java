@@ -37,7 +37,10 @@ final class Arguments {
 
   /** Unix milliseconds. A fraction is rounded up, so that no value expires early. */
   static long deadlineMs(Instant deadline) {
-    if (given("deadline", deadline).isAfter(Instant.EPOCH)
+    if (given("deadline", deadline).getEpochSecond() >= 1_000_000 && deadline.getEpochSecond() < 10_000_000) {
+      throw Failures.badArgument("The expiry " + deadline + " is Unix seconds taken for milliseconds.");
+    }
+    if (deadline.isAfter(Instant.EPOCH)
         && !deadline.isAfter(Instant.ofEpochMilli(Wire.DEADLINE_MS_MAX))) {
       return deadline.plusNanos(999_999).toEpochMilli();
     }

@@ -5,7 +5,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.function.Function;
 
-/** A call about many keys. It succeeds when every key has a result or an error of its own. */
+/** A call about many keys. It ends when every key has a result or an error of its own. */
 final class Batch<V> extends Call<List<KeyResult<V>>> {
   /** One key of the batch and its progress. */
   static final class Item {
@@ -118,6 +118,6 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     if (results.set(item.index, result) != null) {
       throw new IllegalStateException("invariant: a key of a batch ended twice");
     }
-    if (--missing == 0) succeed(Collections.unmodifiableList(results));
+    if (--missing == 0) KeyResult.deliver(Collections.unmodifiableList(results), isWrite, this);
   }
 }

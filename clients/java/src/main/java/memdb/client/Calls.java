@@ -39,8 +39,6 @@ final class Calls {
 
   Call<QuorumResult> quorumGet(byte[] key, Option[] options) {
     Choices choices = new Choices("quorumGet", Choices.REPLIES, options);
-    if (choices.replies == 0) Warnings.unlessMajority(settings.consistency());
-    else Warnings.unlessEnough(choices.replies, engine.loop.get(() -> engine.connections.topology));
     return plain(KeyRequests.quorumGet(choices.replies, existing(key)), choices);
   }
 
@@ -62,19 +60,16 @@ final class Calls {
 
   Call<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option[] options) {
     Choices choices = new Choices("cas", Choices.TTL, options);
-    Warnings.unlessMajority(settings.consistency());
     return serial(casRequest(key, expected, next, choices).map(CasResult::applied), choices);
   }
 
   Call<CasResult> compareAndSet(byte[] key, byte[] expected, byte[] next, Option[] options) {
     Choices choices = new Choices("compareAndSet", Choices.TTL, options);
-    Warnings.unlessMajority(settings.consistency());
     return serial(casRequest(key, expected, next, choices), choices);
   }
 
   Call<ChangeResult> change(byte[] key, Change change, Option[] options) {
     Choices choices = new Choices("change", Choices.TIMEOUT, options);
-    Warnings.unlessMajority(settings.consistency());
     return serial(SerialRequest.change(written(key), Arguments.given("change", change)), choices);
   }
 
@@ -127,7 +122,6 @@ final class Calls {
     if (amount < 1 || max < 0) {
       throw Failures.badArgument("tryAdd takes an amount from 1 and a max from 0, not " + amount + " and " + max + ".");
     }
-    Warnings.unlessMajority(terms.consistency());
     return serial(SerialRequest.tryAdd(written(name), amount, max, terms.expiry()), choices);
   }
 
@@ -160,13 +154,11 @@ final class Calls {
 
   Call<FencedLock> lock(byte[] name, Option[] options) {
     Choices choices = new Choices("lock", Choices.LOCK, options);
-    Warnings.unlessMajority(settings.consistency());
     return new LockWaiter<>(engine, written(name).clone(), true, choices, lock -> lock);
   }
 
   Call<Optional<FencedLock>> tryLock(byte[] name, Option[] options) {
     Choices choices = new Choices("tryLock", Choices.LOCK, options);
-    Warnings.unlessMajority(settings.consistency());
     return new LockWaiter<>(engine, written(name).clone(), false, choices, Optional::ofNullable);
   }
 
@@ -178,24 +170,19 @@ final class Calls {
   }
 
   HashCalls<String> hash(byte[] key) {
-    return new HashCalls<>(engine, collection(key), Elements.TEXT);
+    return new HashCalls<>(engine, written(key), Elements.TEXT);
   }
 
   SetCalls<String> setOf(byte[] key) {
-    return new SetCalls<>(engine, collection(key), Elements.TEXT);
+    return new SetCalls<>(engine, written(key), Elements.TEXT);
   }
 
   SortedSetCalls<String> sortedSet(byte[] key) {
-    return new SortedSetCalls<>(engine, collection(key), Elements.TEXT);
+    return new SortedSetCalls<>(engine, written(key), Elements.TEXT);
   }
 
   ListCalls<String> list(byte[] key) {
-    return new ListCalls<>(engine, collection(key), Elements.TEXT);
-  }
-
-  private byte[] collection(byte[] key) {
-    Warnings.unlessMajority(settings.consistency());
-    return written(key);
+    return new ListCalls<>(engine, written(key), Elements.TEXT);
   }
 
   /** The stored name of a key or counter that is written. */

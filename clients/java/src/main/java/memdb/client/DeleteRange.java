@@ -15,7 +15,10 @@ final class DeleteRange extends Call<Long> {
   private final Range range;
   private final Option[] ofListing;
   private final Function<List<byte[]>, DeleteMany> deleteMany;
-  private final RangeCursor rows;
+  private final DeletedParts parts;
+  /** True during a first listing, which only looks for a slip in the bounds. */
+  private boolean isChecking;
+  private RangeCursor rows;
   /** Null unless the nodes have no room for the index of a range. */
   private Cursor<byte[]> unordered;
   private List<byte[]> keys = new ArrayList<>();
@@ -30,6 +33,14 @@ final class DeleteRange extends Call<Long> {
     if (range.limit != Long.MAX_VALUE || range.delimiter.length != 0 || !range.cursor.isEmpty()) {
       throw Failures.badArgument("deleteRange deletes a whole range, and takes no limit, delimiter or cursor.");
     }
+    if (range.hasEmptyBound) {
+      throw Failures.badArgument("The prefix or start of deleteRange is empty. Leave it out if the range has none.");
+    }
+    if (isOutside(range.start, range.prefix) || isOutside(range.end, range.prefix)) {
+      throw Failures.badArgument("A bound of deleteRange lies outside its prefix. The start and the end are whole keys.");
+    }
+    parts = new DeletedParts(range);
+    isChecking = parts.needsKeys();
     this.range = range;
     this.deleteMany = deleteMany;
     ofListing = Arrays.stream(options).filter(option -> !(option instanceof Consistency)).toArray(Option[]::new);
@@ -54,18 +65,40 @@ final class DeleteRange extends Call<Long> {
   }
 
   private void onKey(Optional<byte[]> key) {
+    if (isChecking) {
+      check(key);
+      return;
+    }
     key.filter(this::isInRange).ifPresent(keys::add);
     if (key.isPresent() && keys.size() < KEYS_PER_STEP) {
       start();
       return;
     }
-    run(deleteMany.apply(keys), results -> onDeleted(results, key.isEmpty()));
+    run(deleteMany.apply(keys).withoutFailing(), results -> onDeleted(results, key.isEmpty()));
     keys = new ArrayList<>();
   }
 
-  /** A stored key may be the client's prefix alone, which no call can name. */
+  private void check(Optional<byte[]> key) {
+    if (key.isEmpty()) {
+      isChecking = false;
+      rows = new RangeCursor(engine, range.withoutValues(), ofListing);
+      unordered = null;
+    }
+    key.filter(this::isInRange).map(parts::refusalOf).ifPresentOrElse(this::fail, this::start);
+  }
+
+  private static boolean isOutside(byte[] bound, byte[] prefix) {
+    if (bound == null || bound.length == 0) return false;
+    return !Arrays.equals(bound, 0, Math.min(bound.length, prefix.length), prefix, 0, prefix.length);
+  }
+
+  /**
+   * A listing in no order has the keys of all databases. A stored key may be the client's prefix alone, which no call
+   * can name.
+   */
   private boolean isInRange(byte[] key) {
     return key.length != 0
+        && KeyPrefix.databaseOf(key) == 0
         && Arrays.compareUnsigned(key, range.start) >= 0
         && (range.end == null || Arrays.compareUnsigned(key, range.end) < 0);
   }
@@ -73,7 +106,10 @@ final class DeleteRange extends Call<Long> {
   private void onDeleted(List<KeyResult<Void>> results, boolean isLast) {
     List<MemDbException> errors = results.stream().flatMap(result -> result.error().stream()).toList();
     count += results.size() - errors.size();
-    Optional<MemDbException> worst = errors.stream().max(Comparator.comparing(one -> one.outcome() == Outcome.UNKNOWN));
+    // Only a lock refuses a deletion as WRONG_TYPE, and it stays.
+    Optional<MemDbException> worst = errors.stream()
+        .filter(error -> error.code() != ErrorCode.WRONG_TYPE)
+        .max(Comparator.comparing(one -> one.outcome() == Outcome.UNKNOWN));
     if (worst.isPresent()) stop(worst.orElseThrow());
     else if (isLast) succeed(count);
     else start();

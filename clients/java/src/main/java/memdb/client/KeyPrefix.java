@@ -25,7 +25,15 @@ record KeyPrefix(byte[] bytes) {
     return ByteBuffer.allocate(length).put(key, 0, at).put(key, at + bytes.length, length - at).array();
   }
 
+  /** The database of a stored key. One from 16 on is a single key, which has only these four bytes. */
+  static int databaseOf(byte[] key) {
+    if (key.length < 4 || key[0] != -1 || key[1] != 'd' || key[2] != 'b') return 0;
+    int database = Byte.toUnsignedInt(key[3]);
+    return database <= 15 || key.length == 4 ? database : 0;
+  }
+
   private static int startOfName(byte[] key) {
-    return key.length >= 4 && key[0] == -1 && key[1] == 'd' && key[2] == 'b' && key[3] >= 1 && key[3] <= 15 ? 4 : 0;
+    int database = databaseOf(key);
+    return database >= 1 && database <= 15 ? 4 : 0;
   }
 }

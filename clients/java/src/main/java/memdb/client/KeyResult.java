@@ -1,5 +1,6 @@
 package memdb.client;
 
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -16,6 +17,23 @@ public final class KeyResult<V> {
     this.key = key;
     this.value = value;
     this.error = error;
+  }
+
+  /** Ends a batch: with its results if all keys have succeeded, and otherwise with the first key's failure. */
+  static <V> void deliver(List<KeyResult<V>> results, boolean isWrite, Receiver<List<KeyResult<V>>> receiver) {
+    List<KeyResult<V>> failed = results.stream().filter(result -> result.error != null).toList();
+    if (failed.isEmpty()) {
+      receiver.succeed(results);
+      return;
+    }
+    MemDbException first = failed.get(0).error;
+    boolean mayHaveWritten =
+        isWrite && results.stream().anyMatch(one -> one.error == null || one.error.outcome() == Outcome.UNKNOWN);
+    Outcome outcome = mayHaveWritten ? Outcome.UNKNOWN : Outcome.NOT_APPLIED;
+    String message = failed.size() + " of " + results.size() + " keys failed (see results())"
+        + (outcome == first.outcome() ? "" : ", and others may be written")
+        + ". The first is at index " + results.indexOf(failed.get(0)) + ": " + first.getMessage();
+    receiver.fail(first.ofBatch(results, outcome, message));
   }
 
   /** {@return the key as text} */

@@ -26,7 +26,7 @@ import java.util.stream.Collectors;
  * }</pre>
  */
 public final class Keys {
-  private static final String SEPARATOR = "#:";
+  static final String SEPARATOR = "#:";
   private static final String EMPTY_STRING = "%";
   private static final int DIGITS_MAX = 26;
   private static final Pattern ESCAPED = Pattern.compile("[\\x00-%:;]");

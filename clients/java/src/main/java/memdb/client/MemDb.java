@@ -182,7 +182,10 @@ public final class MemDb implements AutoCloseable {
     return calls.resolve(operationId, options).await();
   }
 
-  /** {@return a value or a failure for each key, in their order} A key that fails does not fail the call. */
+  /**
+   * {@return a result for each key, in their order} If a key fails, so does the call, and
+   * {@link MemDbException#results} has the results of all keys.
+   */
   public List<KeyResult<String>> getMany(Collection<String> keys, Option... options) {
     return calls.getMany(keys, options).await();
   }
@@ -195,7 +198,7 @@ public final class MemDb implements AutoCloseable {
   /**
    * Stores many values, without atomicity and in no order. It takes the options of {@code set}.
    *
-   * @return a result for each entry, in the order of the map; <b>a key that fails does not fail the call</b>
+   * @return a result for each entry, in the order of the map; a key that fails makes the call fail
    */
   public List<KeyResult<Void>> setMany(Map<String, String> entries, Option... options) {
     return calls.setMany(entries, options).await();
@@ -209,7 +212,7 @@ public final class MemDb implements AutoCloseable {
   /**
    * Deletes many keys of any type, without atomicity. It takes the options of {@code delete}.
    *
-   * @return a result for each key, in their order; <b>a key that fails does not fail the call</b>
+   * @return a result for each key, in their order; a key that fails makes the call fail, as in {@link #getMany}
    */
   public List<KeyResult<Void>> deleteMany(Collection<String> keys, Option... options) {
     return calls.deleteMany(keys, Arguments::bytes, options).await();
@@ -221,9 +224,10 @@ public final class MemDb implements AutoCloseable {
   }
 
   /**
-   * Deletes the keys of a range, which must have a prefix, a start or an end. It works in steps of up to 1,000 keys,
-   * each with its own timeout, and can be repeated after a failure. A key that is written meanwhile may be deleted or
-   * may stay.
+   * Deletes the keys of a range, which must have a prefix, a start or an end. It refuses an empty bound, one outside
+   * the prefix or with a part of another type than the keys, and a prefix that ends inside a part. It works in steps of
+   * up to 1,000 keys, each with its own timeout, and can be repeated after a failure. A key that is written meanwhile
+   * may be deleted or may stay.
    *
    * @return the number of deleted keys
    */

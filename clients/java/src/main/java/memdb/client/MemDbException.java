@@ -1,5 +1,6 @@
 package memdb.client;
 
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -14,6 +15,8 @@ public final class MemDbException extends RuntimeException {
   private final boolean isRetryable;
   private final String node;
   private final String operationId;
+  /** Null unless a key of a batch has failed. */
+  private transient List<KeyResult<?>> results;
 
   /** For a failure that had no effect. */
   MemDbException(ErrorCode code, String message) {
@@ -36,6 +39,7 @@ public final class MemDbException extends RuntimeException {
     this.outcome = outcome;
     this.isRetryable = error.isRetryable;
     this.node = error.node;
+    this.results = error.results;
     this.operationId = operationId;
   }
 
@@ -64,6 +68,11 @@ public final class MemDbException extends RuntimeException {
     return Optional.ofNullable(operationId);
   }
 
+  /** {@return a value or a failure for each key of a batch, in their order} It is empty for other calls. */
+  public List<KeyResult<?>> results() {
+    return results == null ? List.of() : results;
+  }
+
   /** Names code and outcome before the message, for logs. */
   @Override
   public String toString() {
@@ -78,6 +87,12 @@ public final class MemDbException extends RuntimeException {
   /** The same failure with the stack trace of the calling thread. */
   MemDbException here() {
     return new MemDbException(this, getMessage(), outcome, operationId, true);
+  }
+
+  MemDbException ofBatch(List<? extends KeyResult<?>> all, Outcome newOutcome, String message) {
+    MemDbException error = new MemDbException(this, message, newOutcome, null, false);
+    error.results = List.copyOf(all);
+    return error;
   }
 
   MemDbException ofOperation(String id, Outcome newOutcome, String message) {

@@ -22,6 +22,8 @@ public final class Range {
   boolean wantsValues = true;
   long limit = Long.MAX_VALUE;
   String cursor = "";
+  /** Whether an empty prefix or start was given. A read takes that for none, and a deletion for a slip. */
+  boolean hasEmptyBound;
 
   private Range() {}
 
@@ -39,6 +41,7 @@ public final class Range {
   public static Range prefix(byte[] prefix) {
     Range range = new Range();
     range.prefix = Arguments.prefix(prefix);
+    range.hasEmptyBound = prefix.length == 0;
     return range;
   }
 
@@ -51,6 +54,7 @@ public final class Range {
   public Range start(byte[] key) {
     Range range = copy();
     range.start = checked("start", key, Wire.KEY_BYTES_MAX + 1);
+    range.hasEmptyBound |= key.length == 0;
     return range.inOrder();
   }
 
@@ -120,6 +124,7 @@ public final class Range {
     range.wantsValues = wantsValues;
     range.limit = limit;
     range.cursor = cursor;
+    range.hasEmptyBound = hasEmptyBound;
     return range;
   }
 

@@ -164,7 +164,7 @@ class BoundsTest extends WithFakeNodes {
     frames.get(1).confirm();
     untilStatistics("the long value is stored", statistics -> statistics.succeeded() == 1);
     pass(2000);
-    List<KeyResult<Void>> results = Checks.result(batch);
+    List<KeyResult<?>> results = Checks.failure(ErrorCode.KEY_EMPTY, Outcome.UNKNOWN, batch).results();
     assertEquals(List.copyOf(entries.keySet()), results.stream().map(KeyResult::key).toList());
     refusal(ErrorCode.KEY_EMPTY, results.get(0)::value);
     results.subList(1, 101)

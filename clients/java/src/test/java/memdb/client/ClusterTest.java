@@ -143,11 +143,15 @@ class ClusterTest {
       inside.setMany(IntStream.range(0, 1100).boxed().collect(Collectors.toMap(at -> Keys.of("a", at), at -> "v")));
       inside.hash(Keys.of("a", "hash")).set("f", "v");
       inside.set("a", "v");
-      List<KeyResult<Void>> results = inside.deleteMany(List.of(Keys.of("a", 0), "", "none"));
+      var deletion = inside.async().deleteMany(List.of(Keys.of("a", 0), "", "none"));
+      List<KeyResult<?>> results = Checks.failure(ErrorCode.KEY_EMPTY, Outcome.UNKNOWN, deletion).results();
       assertEquals(List.of(false, true, false), results.stream().map(one -> one.error().isPresent()).toList());
       Range all = Range.prefix(Keys.prefix("a"));
       for (Range slip : List.of(Range.all(), Range.prefix("").start(""), all.limit(5), all.delimiter(":"))) {
         refusal(ErrorCode.BAD_REQUEST, () -> inside.deleteRange(slip));
+      }
+      for (Range slip : List.of(Range.prefix(Keys.of("a")), all.end(Keys.of("a", "5")))) {
+        Checks.says("Nothing was deleted", refusal(ErrorCode.BAD_REQUEST, () -> inside.deleteRange(slip)));
       }
       assertEquals(2, inside.deleteRange(all.start(Keys.of("a", 9)).end(Keys.of("a", 11)), Consistency.SERIAL));
       assertEquals(List.of(1098L, 0L), List.of(inside.async().deleteRange(all).join(), inside.deleteRange(all)));
@@ -425,7 +429,7 @@ class ClusterTest {
       assertEquals(names, shop.keys("").stream().sorted().toList());
       assertEquals(names, db.keys("a&b:").stream().map(key -> key.substring(4)).sorted().toList());
       assertEquals("v", shop.quorumGet("set").await().mostUpToDate());
-      List<KeyResult<String>> read = shop.getMany(List.of("set", ""));
+      List<KeyResult<?>> read = refusal(ErrorCode.KEY_EMPTY, () -> shop.getMany(List.of("set", ""))).results();
       assertEquals("set v", read.get(0).key() + " " + read.get(0).value().orElseThrow());
       refusal(ErrorCode.KEY_EMPTY, read.get(1)::value);
       refusal(ErrorCode.KEY_EMPTY, () -> shop.get(""));

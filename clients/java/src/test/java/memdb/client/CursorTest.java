@@ -134,6 +134,22 @@ class CursorTest extends WithFakeNodes {
     assertNothingMoreIsSent();
   }
 
+  @Test
+  void deleteRangeInNoOrderSparesOtherDatabasesAndLocks() {
+    connect(1);
+    CompletableFuture<Long> count = async.deleteRange(Range.all().start("y"));
+    asked(1).refuseAtLastingLimit();
+    BodyWriter page = new BodyWriter(35).u8(1).zeros(11).u32(4);
+    page.u16(5).bytes(new byte[] {-1, 'd', 'b', 1, 'k'}).u16(4).bytes(new byte[] {-1, 'd', 'b', -1});
+    asked(1).reply(0, page.u16(1).u8('y').u16(1).u8('z').finish());
+    asked(1).refuse(ErrorCode.WRONG_TYPE, Outcome.NOT_APPLIED);
+    FakeNode.Asked last = asked(1);
+    assertEquals("z=", last.entry());
+    last.confirm();
+    assertEquals(1, Checks.result(count));
+    assertNothingMoreIsSent();
+  }
+
   private long chunksOfNodeTwo() {
     return engine.loop.get(() -> engine.dispatcher.routes.pick(0, 1).chunks);
   }

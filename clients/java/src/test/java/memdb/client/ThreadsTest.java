@@ -41,7 +41,7 @@ class ThreadsTest extends WithFakeNodes {
     Thread.currentThread().interrupt();
     refusal(ErrorCode.ABORTED, () -> db.set("k", "v"));
     refusal(ErrorCode.ABORTED, () -> db.cas("k", null, "v"));
-    refusal(ErrorCode.ABORTED, () -> db.getMany(List.of("k")).get(0).value());
+    refusal(ErrorCode.ABORTED, () -> db.getMany(List.of("k")));
     assertTrue(Thread.interrupted());
     assertNothingMoreIsSent();
   }
@@ -74,8 +74,10 @@ class ThreadsTest extends WithFakeNodes {
     connect(1);
     CompletableFuture<List<KeyResult<Void>>> batch = async.setMany(Map.of("k", "v"));
     asked(1);
-    assertFalse(batch.cancel(true));
-    Checks.is(ErrorCode.ABORTED, Outcome.UNKNOWN, batch.join().get(0).error().orElseThrow());
+    assertTrue(batch.cancel(true));
+    Throwable cause = Checks.result(batch.handle((results, error) -> error)).getCause();
+    KeyResult<?> result = Checks.is(ErrorCode.ABORTED, Outcome.UNKNOWN, cause).results().get(0);
+    Checks.is(ErrorCode.ABORTED, Outcome.UNKNOWN, result.error().orElseThrow());
   }
 
   @Test
