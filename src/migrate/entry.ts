@@ -1,4 +1,11 @@
-import { bytesOfBase64, byteText, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
+import {
+  bytesOfBase64,
+  byteText,
+  type CounterParts,
+  isWellFormed,
+  parseDurationMs,
+  parseExpiresAtMs,
+} from '@memdb/protocol';
 import { bytesOfElement, type CollectionPart } from './collection-part.js';
 import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
 import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber, placeOf } from './key-address.js';
@@ -43,32 +50,20 @@ export function bytesOfEntry(entry: KeyEntry): number {
   return entry.elements.reduce((sum, element) => sum + bytesOfElement(element), entry.key.length);
 }
 
-/** The sum of a counter's adds that have one expiry, or none. */
-export interface CounterSum {
-  readonly value: bigint;
-  /** What serial adds have contributed to it. CSV and the exports of releases before 0.8.0 do not tell. */
-  readonly serial?: bigint | undefined;
-}
-
-/** By the expiry in Unix milliseconds, which is 0 for never. */
-export type CounterSums = ReadonlyMap<number, CounterSum>;
-
 export interface WholeCounter {
   readonly name: Uint8Array;
-  readonly sums: CounterSums;
+  readonly sums: CounterParts;
 }
 
-export function valueOfSums(sums: CounterSums): bigint {
-  return [...sums.values()].reduce((total, { value }) => total + value, 0n);
+export function counterOfEntry({ name, value, expiresAtMs = 0 }: CounterEntry): WholeCounter {
+  return { name, sums: new Map([[expiresAtMs, value]]) };
 }
 
-export function counterOfEntry({ name, value, serial, expiresAtMs = 0 }: CounterEntry): WholeCounter {
-  return { name, sums: new Map([[expiresAtMs, { value, serial }]]) };
-}
-
-export interface CounterEntry extends CounterSum {
+/** The sum of a counter's adds that have one expiry, or none. */
+export interface CounterEntry {
   readonly kind: 'counter';
   readonly name: Uint8Array;
+  readonly value: bigint;
   /** Set for a line of a file that is marked so. */
   readonly isOfMainStore?: true;
   readonly expiresAtMs?: number;
@@ -112,6 +107,7 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
       ? 'a library is a line of its own, with only its code'
       : { kind: 'library', code: byteText(code) };
   }
+  // Exports of release 0.8.0 say how much serial adds have made of a value.
   const further = isCounter(fields) ? [...PART_FIELD_NAMES, 'serial'] : PART_FIELD_NAMES;
   const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !further.includes(name));
   if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
@@ -146,12 +142,9 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
       return 'a counter takes expiresAt and no ttl, with which a repeated import would count twice';
     const expiresAtMs = expiryOf(fields, nowMs);
     if (typeof expiresAtMs === 'string') return expiresAtMs;
-    const [value, serial] = ['value', 'serial'].map((one) => int64Of(fields.get(one)));
+    const value = int64Of(fields.get('value'));
     if (value === undefined) return 'the value of a counter is a whole number of 64 bits, such as 42';
-    if (serial === undefined && fields.has('serial'))
-      return 'serial is the part of the value that serial adds have made: a whole number of 64 bits, such as 42';
-    const sum = { value, ...(serial !== undefined && { serial }) };
-    return { kind: 'counter', name, ...sum, ...mark, ...(expiresAtMs && { expiresAtMs }) };
+    return { kind: 'counter', name, value, ...mark, ...(expiresAtMs && { expiresAtMs }) };
   }
   const value = bytesOfField(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
@@ -159,7 +152,7 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   return typeof expiry === 'string' ? expiry : { kind: 'key', ...address, value, ...expiry };
 }
 
-export function isCounter(fields: ReadonlyMap<string, string>): boolean {
+function isCounter(fields: ReadonlyMap<string, string>): boolean {
   return fields.has('counter') || fields.has('counterbase64');
 }
 

@@ -182,7 +182,7 @@ test('full and incremental backups restore exact counter values into a cluster o
       names.map(async (name, index) => {
         const counter = db.counter(name);
         await counter.add(by * BigInt(index), { consistency: 'quorum' });
-        await counter.subtract(1n);
+        await counter.subtract(1n, { consistency: 'one' });
         if (index % 2 === 0) await counter.add(10n, { consistency: 'serial' });
       }),
     );

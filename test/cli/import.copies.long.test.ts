@@ -70,12 +70,12 @@ async function fillShop(db: Client): Promise<void> {
   await Promise.all(Array.from({ length: 3000 }, (_, at) => db.set('session', `${at}`)));
   await saveReport(db);
   await db.cas('stock', undefined, '3');
-  await db.counter('views').add(100n, QUORUM);
+  await db.counter('views').add(100n, { consistency: 'one' });
   await db.counter('ids').add(41n, SERIAL);
   await db.counter('mixed').add(10n, SERIAL);
-  await db.counter('mixed').add(7n, QUORUM);
+  await db.counter('mixed').add(7n, { consistency: 'one' });
   await db.counter('quota').tryAdd(5n, { max: 5n });
-  await db.counter('quota').subtract(5n, QUORUM);
+  await db.counter('quota').subtract(5n, { consistency: 'one' });
   await db.counter('window', { expiresAt: LATER }).tryAdd(4n, { max: 5n });
   await db.counter('window', { expiresAt: LATER }).add(2n, QUORUM);
   await db.counter('window').add(1n, QUORUM);
@@ -147,7 +147,7 @@ withSites('a program gets the same results from an application and from each kin
   for (const copy of copies) t.deepEqual(await program(...copy), expected);
 });
 
-withSites('an older file is stored as before, and compare sees its serial adds', async (t) => {
+withSites('the counters of older files are stored with their values', async (t) => {
   const cluster = await Cluster.start(t);
   const [shop, copy] = [await cluster.app('create shop --memory 1MiB'), await cluster.app('create copy --memory 1MiB')];
   t.regex(
@@ -159,12 +159,13 @@ withSites('an older file is stored as before, and compare sees its serial adds',
   const older = cluster.site.write('older.jsonl', '{"counter":"views","value":"5"}\n');
   t.regex((await cluster.run(`import ${older} --app copy`)).errors, /tokens of locks may be lower here/);
   await cluster.run(`compare ${older} --app shop`);
-  const newer = await cluster.export('shop');
-  const { code, text } = await cluster.site.memdb(`compare ${newer} --app copy`);
+  const kinds = ['"serial":null', '"plain":null', '"serial":"9"'];
+  const lines = kinds.map((kind, at) => `{"counter":"c${at}","value":"5",${kind}}\n`);
+  await cluster.run(`import ${cluster.site.write('kinds.jsonl', lines.join(''))} --app copy`);
+  for (const name of ['views', 'c0', 'c1', 'c2']) t.is(await copy.counter(name).add(1n), 6n);
+  const { code, text } = await cluster.site.memdb(`compare ${older} --app copy`);
   t.is(code, 3);
-  t.regex(text, /counter "views": its serial adds sum to 0 .* 5/);
-  await cluster.run(`import ${newer} --app copy`);
-  t.is(await copy.counter('views').add(1n, SERIAL), 1n);
+  t.regex(text, /counter "views": its value is 5 .* 6/);
   const exhausting = cluster.site.write('high.jsonl', `{"key":"k","value":"v","origin:ab:${2 ** 52}":null}\n`);
   t.regex((await cluster.run(`import ${exhausting} --app copy`)).errors, /too high for an import to pass them/);
 });

@@ -581,12 +581,12 @@ test('export prints all readable entries, and names the counters that it cannot 
     keysBytes: () => keysOf(['k']),
     getVersion: async () => ({ bytes: Buffer.from('v') }),
     countersBytes: () => keysOf(['over', 'under']),
-    counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }], replicaState: async () => {} }),
+    counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }] }),
     admin: { status: async () => ({}), topology: async () => ({ highestNumber: 1 }) },
     contains: async () => false,
     session: { token: 1 },
   };
-  const lines = '{"key":"k","value":"v"}\n{"counter":"under","value":"7","serial":null}\n';
+  const lines = '{"key":"k","value":"v"}\n{"counter":"under","value":"7"}\n';
   const partial = await run(['export'], { client });
   t.deepEqual([partial.code, withoutOrigin(partial.text)], [1, lines]);
   t.is(partial.errors, 'memdb: counter "over": subtract until it is back\n');
@@ -798,7 +798,7 @@ test('counter get prints the value, as a string in JSON because it may need 64 b
   t.deepEqual([code, JSON.parse(text)], [0, { counter: 'hits', value: '-9223372036854775808' }]);
 });
 
-test('counter add and subtract default to one, and report an unknown outcome', async (t) => {
+test('counter add and subtract leave the consistency to the client, and report an unknown outcome', async (t) => {
   const calls: unknown[] = [];
   const counter = (name: string): unknown => ({
     add: async (amount: bigint, options: unknown) => void calls.push(['add', name, amount, options]),

@@ -111,15 +111,15 @@ staged('two handles of one database keep the order before the client knows its n
 const OF_COUNTERS: Calls<Client> = {
   get: each((db, name) => db.counter(name).get()),
   parts: each((db, name) => db.counter(name).parts(ALL)),
-  add: each((db, name) => db.counter(name).add(2n, { consistency: 'quorum' })),
-  'add at one': each((db, name) => db.counter(name, { ttlMs: 3_600_000 }).add(4n)),
+  'add at all': each((db, name) => db.counter(name).add(2n, ALL)),
+  'add at one': each((db, name) => db.counter(name, { ttlMs: 3_600_000 }).add(4n, { consistency: 'one' })),
   'serial add': each((db, name) => db.counter(name).add(8n, SERIAL)),
   tryAdd: each((db, name) => db.counter(name).tryAdd(16n, { max: 20n })),
   delete: each((db, name) => db.counter(name).delete()),
 };
 
 staged('two calls on a counter keep their order', { nodes: 3 }, async (t, { db }) => {
-  for (const consistency of [undefined, 'all', 'serial'] as const) {
+  for (const consistency of [undefined, 'one', 'serial'] as const) {
     const subject: Subject<Client> = {
       calls: OF_COUNTERS,
       handles: () => [db, db],
@@ -141,7 +141,7 @@ staged('a plain add waits for no frozen node, whatever was called before it', { 
     for (const call of befores[at % befores.length]) OF_COUNTERS[call](db, [name])[0].catch(() => {});
     return db
       .counter(name)
-      .add(1n, { timeoutMs: 400 })
+      .add(1n, { consistency: 'one', timeoutMs: 400 })
       .then(
         () => world.nowMs - startedAtMs,
         (error) => error.code,

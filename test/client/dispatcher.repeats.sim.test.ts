@@ -96,7 +96,7 @@ test('the plain add that is under way ends as unknown, and later calls on its co
     const counter = db.counter('hits');
     world.pause(await proposerOf(db, cluster, 'key'));
     const beganMs = world.nowMs;
-    const lost = failureOf(counter.add(1n));
+    const lost = failureOf(counter.add(1n, { consistency: 'one' }));
     await pass(cluster, 70);
     await counter.add(10n, { consistency: 'quorum' });
     t.is(await counter.get(), 10n);
@@ -115,7 +115,7 @@ test('a client does not return to a node that speaks, but does not hear it', (t)
     world.cut('client', first, { oneWay: true });
     await read;
     await pass(cluster, 400);
-    await t.notThrowsAsync(db.counter('hits').add(1n));
+    await t.notThrowsAsync(db.counter('hits').add(1n, { consistency: 'one' }));
   }));
 
 test('a client sends nothing to a node that has just returned, and uses it again later', (t) =>

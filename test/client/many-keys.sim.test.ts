@@ -39,7 +39,7 @@ test('a serial setMany and the adds of a serial handle outlast their node, and c
   withClient({}, async (db, cluster) => {
     const sales = db.counter('sales', { consistency: 'serial' });
     t.is(await sales.add(1n), 1n);
-    t.is(await sales.add(1n, { consistency: 'quorum' }), undefined);
+    t.is(await sales.add(1n, { consistency: 'one' }), undefined);
     const proposer = await proposerOf(db, cluster, 'k');
     const entries = ['k', 'l', 'm', ''].map((key) => [key, 'v'] as const);
     const results = resultsOf(db.setMany(entries, { consistency: 'serial' }));

@@ -140,7 +140,7 @@ test('the client library adds at each consistency level, and rejects invalid amo
     return whole;
   };
   const hits = db.counter('hits');
-  await settled(hits.add(2n ** 40n));
+  await settled(hits.add(2n ** 40n, { consistency: 'one' }));
   await settled(hits.subtract(1n, { consistency: 'quorum' }));
   await settled(hits.add(-1n, { consistency: 'all' }));
   t.is(await settled(hits.get()), 2n ** 40n - 2n);
@@ -150,8 +150,8 @@ test('the client library adds at each consistency level, and rejects invalid amo
   t.is(await settled(db.get('hits')), undefined);
   await t.throwsAsync(settled(hits.add(2n ** 64n)), { code: 'counter-overflow' });
   await t.throwsAsync(settled(hits.add(1 as unknown as bigint)), { message: /bigint/ });
-  t.is(await settled(hits.add(5n, { consistency: 'serial' })), 5n, 'what the register holds');
-  t.is(await settled(hits.subtract(2n, { consistency: 'serial' })), 3n);
+  t.is(await settled(hits.add(5n, { consistency: 'serial' })), 2n ** 40n + 3n);
+  t.is(await settled(hits.subtract(2n, { consistency: 'serial' })), 2n ** 40n + 1n);
   t.is(await settled(hits.get({ consistency: 'serial' })), 2n ** 40n + 1n);
   await t.throwsAsync(settled(db.counter('').get()), { code: 'key-empty' });
 });

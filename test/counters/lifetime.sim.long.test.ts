@@ -3,8 +3,9 @@ import fc from 'fast-check';
 import { COUNTER_TIMES_MAX, expiryOfAdd } from '../../src/counters/lifetime.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
+import { addPlainly } from './plain-add.js';
 
-const [QUORUM, SERIAL] = [{ consistency: 'quorum' }, { consistency: 'serial' }] as const;
+const [ONE, SERIAL] = [{ consistency: 'one' }, { consistency: 'serial' }] as const;
 const THREE = { nodes: 3 };
 
 function recordsOf({ cluster }: BackupStage, name = 'n1'): number {
@@ -27,11 +28,11 @@ staged(
   async (t, stage) => {
     const { db } = stage;
     const expiresAt = new Date(stage.ports.clock.wallMs() + 8000);
-    await db.counter('c', { ttlMs: 2000 }).add(1n, QUORUM);
-    await db.counter('c', { expiresAt }).add(2n, QUORUM);
-    await db.counter('c', { expiresAt: new Date(1) }).add(100n, QUORUM);
-    t.is(await db.counter('c', { ttlMs: 2000 }).add(4n, SERIAL), 4n);
-    t.is(await db.counter('c', { expiresAt }).add(8n, SERIAL), 12n);
+    await addPlainly(db.counter('c', { ttlMs: 2000 }), 1n);
+    await addPlainly(db.counter('c', { expiresAt }), 2n);
+    await addPlainly(db.counter('c', { expiresAt: new Date(1) }), 100n);
+    t.is(await db.counter('c', { ttlMs: 2000 }).add(4n, SERIAL), 7n);
+    t.is(await db.counter('c', { expiresAt }).add(8n, SERIAL), 15n);
     t.is(await db.counter('c').get(), 15n);
     await stage.pause(4000);
     for (const consistency of ['one', 'quorum'] as const)
@@ -45,7 +46,7 @@ staged(
 
 staged('a counter takes a stated number of exact times', {}, async (t, { db, ports }) => {
   const nowMs = ports.clock.wallMs();
-  const add = (at: number) => db.counter('c', { expiresAt: new Date(nowMs + 60_000 + at) }).add(1n);
+  const add = (at: number) => db.counter('c', { expiresAt: new Date(nowMs + 60_000 + at) }).add(1n, ONE);
   await Promise.all(Array.from({ length: COUNTER_TIMES_MAX }, (_, at) => add(at)));
   await t.throwsAsync(add(-1), { code: 'not-supported', message: /256 different times.*ttlMs/ });
   await add(0);
@@ -57,17 +58,17 @@ staged(
   THREE,
   async (t, stage) => {
     const { db, cluster } = stage;
-    await db.counter('old').add(5n, { consistency: 'all' });
+    await addPlainly(db.counter('old'), 5n, 'all');
     cluster.crash('n3', { powerLoss: false });
     await stage.pause(3000);
     await db.counter('old').delete();
     for (let round = 0; round < 40; round++) {
-      await db.counter('window', { ttlMs: 2000 }).add(1n);
-      await db.counter('reused').add(1n);
+      await db.counter('window', { ttlMs: 2000 }).add(1n, ONE);
+      await db.counter('reused').add(1n, ONE);
       await db.counter('reused').delete();
       await stage.pause(500);
     }
-    t.true(recordsOf(stage) <= 7, `${recordsOf(stage)}`);
+    t.true(recordsOf(stage) <= 9, `${recordsOf(stage)}`);
     cluster.start(['n3']);
     while (cluster.names.some((name) => recordsOf(stage, name) !== 0)) await stage.pause(1000);
     for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
@@ -80,7 +81,7 @@ staged(
 staged('a scan leaves out a deleted counter that one of its two replicas still has', THREE, async (t, stage) => {
   const { db, cluster } = stage;
   const names = [...'abcdefgh'];
-  for (const name of names) await db.counter(name).add(1n, { consistency: 'all' });
+  for (const name of names) await addPlainly(db.counter(name), 1n, 'all');
   for (const name of cluster.names) cluster.node(name).replication?.antiEntropy.stop();
   for (const name of ['n1', 'n2']) stage.world.cut(name, 'n3');
   await stage.pause(8000);
@@ -91,11 +92,11 @@ staged('a scan leaves out a deleted counter that one of its two replicas still h
   t.deepEqual(await all(db.counters({ timeoutMs: 10_000 })), []);
 });
 
-staged('a deletion needs a majority, and an add does not', THREE, async (t, stage) => {
+staged('a deletion needs a majority, and an add at one does not', THREE, async (t, stage) => {
   for (const name of ['n2', 'n3']) stage.cluster.crash(name, { powerLoss: false });
   await stage.pause(3000);
   const counter = stage.db.counter('c', { ttlMs: 60_000 });
-  await counter.add(1n);
+  await counter.add(1n, ONE);
   t.like(await t.throwsAsync(counter.delete()), { code: 'unavailable', outcome: 'not-applied' });
   t.is(await counter.get({ consistency: 'one' }), 1n);
 });
@@ -108,7 +109,7 @@ staged(
     const results = new Set<string>();
     for (let delayMs = 0; delayMs < 6; delayMs += 0.25) {
       const counter = db.counter(`c${delayMs}`);
-      await counter.add(1n, { consistency: 'all', timeoutMs: 20_000 });
+      await addPlainly(counter, 1n, 'all');
       world.at(world.nowMs + delayMs, () => {
         for (const [at, name] of cluster.names.entries()) world.cut(name, cluster.names[(at + 1) % 3]);
       });
@@ -133,7 +134,7 @@ staged(
     const { db, world } = stage;
     const counters = [...'abcdefgh'].map((name) => db.counter(name));
     for (let lateMs = 300; lateMs < 1200; lateMs += 100) {
-      for (const counter of counters) await counter.add(1n, { consistency: 'all' });
+      for (const counter of counters) await addPlainly(counter, 1n, 'all');
       world.cut('n1', 'n2');
       await stage.pause(400);
       world.cut('n1', 'n3');
@@ -147,8 +148,8 @@ staged(
 );
 
 staged('a watch reports the expiry of each part, and a deletion', THREE, async (t, { db }) => {
-  await db.counter('c').add(1n, QUORUM);
-  await db.counter('c', { ttlMs: 2000 }).add(2n, QUORUM);
+  await addPlainly(db.counter('c'), 1n);
+  await addPlainly(db.counter('c', { ttlMs: 2000 }), 2n);
   const seen = new Set<string>();
   for await (const { kind, value } of db.watch({ counters: true })) {
     seen.add(value ?? kind);
@@ -161,29 +162,21 @@ staged('a watch reports the expiry of each part, and a deletion', THREE, async (
 staged('a restore brings back each expiry, and nothing that was deleted', THREE, async (t, stage) => {
   const { db } = stage;
   for (const name of ['gone', 'kept']) {
-    await db.counter(name).add(100n);
+    await db.counter(name).add(100n, ONE);
     await db.counter(name).add(200n, SERIAL);
     await db.counter(name).delete();
   }
-  await db.counter('kept').add(1n, QUORUM);
-  await db.counter('kept', { ttlMs: 600_000 }).add(2n, QUORUM);
+  await addPlainly(db.counter('kept'), 1n);
+  await addPlainly(db.counter('kept', { ttlMs: 600_000 }), 2n);
   await db.counter('kept', { ttlMs: 900_000 }).add(4n, SERIAL);
   const parts = await db.counter('kept').parts();
   await stage.beginBackup();
   await db.counter('kept').delete();
   t.like(await stage.beginRestore(), { countersWritten: 1, shortfalls: [] });
   t.deepEqual([await db.counter('kept').parts(), await all(db.counters())], [parts, ['kept']]);
-  await db.counter('kept', { ttlMs: 100_000 }).add(8n, QUORUM);
+  await addPlainly(db.counter('kept', { ttlMs: 100_000 }), 8n);
   await stage.beginRestore({ existing: 'overwrite' });
   t.is(await db.counter('kept').get(), 7n);
-});
-
-staged('below format 6 an expiry and a deletion are refused', { formats: new Map([['n1', 5]]) }, async (t, { db }) => {
-  await db.counter('c').add(1n);
-  const expiring = db.counter('c', { ttlMs: 1000 });
-  for (const call of [() => expiring.add(1n), () => expiring.add(1n, SERIAL), () => expiring.delete()])
-    await t.throwsAsync(call, { code: 'not-supported', message: /format 6/ });
-  t.deepEqual(await expiring.parts(), [{ value: 1n, expiresAt: undefined }]);
 });
 
 staged(
@@ -195,12 +188,12 @@ staged(
     await stage.pause(5000);
     const laterMs = stage.ports.clock.wallMs() + 3_600_000;
     for (let round = 0; round < 20; round++) {
-      await db.counter('c', { expiresAt: new Date(laterMs + round) }).add(1n, QUORUM);
+      await addPlainly(db.counter('c', { expiresAt: new Date(laterMs + round) }), 1n);
       await db.counter('c').delete();
     }
-    t.true(recordsOf(stage) <= 2);
+    t.true(recordsOf(stage) <= 3);
     for (let round = 0; round < 7; round++) {
-      await db.counter('c').add(2n ** 63n - 1n, QUORUM);
+      await addPlainly(db.counter('c'), 2n ** 63n - 1n);
       await db.counter('c').delete();
     }
   },
@@ -209,9 +202,9 @@ staged(
 test.serial('a merge leaves a counter as it is if it has adds for another time than the backup', async (t) => {
   const stage = new BackupStage(1, { awaits: true });
   const counter = stage.db.counter('c');
-  await stage.settle(counter.add(100n));
+  await stage.settle(counter.add(100n, ONE));
   await stage.backup();
-  await stage.settle(counter.delete().then(() => stage.db.counter('c', { ttlMs: 60_000 }).add(3n)));
+  await stage.settle(counter.delete().then(() => stage.db.counter('c', { ttlMs: 60_000 }).add(3n, ONE)));
   t.like(await stage.restore({ existing: 'merge' }), { countersWritten: 0, countersDiffering: 1 });
   t.is(await stage.settle(counter.get()), 3n);
 });
@@ -229,13 +222,13 @@ for (const [wrongMs, moment] of [
     const expiresAt = new Date(ports.clock.wallMs() + HOUR_MS / 4);
     if (moment === 'before') world.jumpWallClock('n3', wrongMs);
     await stage.pause(3000);
-    for (const name of names) await db.counter(name, { ttlMs: HOUR_MS / 2 }).add(5n, { consistency: 'all' });
+    for (const name of names) await addPlainly(db.counter(name, { ttlMs: HOUR_MS / 2 }), 5n, 'all');
     for (const name of ['n1', 'n2']) cluster.crash(name);
     await stage.pause(6000);
     if (moment === 'after') world.jumpWallClock('n3', wrongMs);
     for (const name of names) {
-      await db.counter(name, { ttlMs: HOUR_MS / 2 }).add(1n);
-      await db.counter(name, { expiresAt }).add(10n);
+      await db.counter(name, { ttlMs: HOUR_MS / 2 }).add(1n, ONE);
+      await db.counter(name, { expiresAt }).add(10n, ONE);
     }
     cluster.start(['n1', 'n2']);
     await stage.pause(8000);
@@ -246,6 +239,6 @@ staged('a sliding window does not grow at an isolated node', THREE, async (t, st
   for (const name of ['n1', 'n2']) stage.cluster.crash(name);
   await stage.pause(3000);
   for (let second = 0; second < 40; second++)
-    await Promise.all([stage.db.counter('c', { ttlMs: 20_000 }).add(1n), stage.pause(1000)]);
+    await Promise.all([stage.db.counter('c', { ttlMs: 20_000 }).add(1n, ONE), stage.pause(1000)]);
   t.true(recordsOf(stage, 'n3') <= 22);
 });

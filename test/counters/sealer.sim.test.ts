@@ -1,11 +1,10 @@
 import type { Client } from '@memdb/client';
-import test from 'ava';
-import { BackupStage } from '../backup/backup-stage.js';
+import type { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { createApplication, usedAt } from '../provisioning/staged-applications.js';
+import { addPlainly } from './plain-add.js';
 
 const VISITORS = 20;
-const QUORUM = { consistency: 'quorum' } as const;
 const HOUR_MS = 3_600_000;
 
 const entriesAt = ({ cluster }: BackupStage, name: string): number => cluster.node(name).store?.stats().entries ?? 0;
@@ -27,12 +26,12 @@ async function visitWhileNodeDies(stage: BackupStage, visit: (db: Client, name: 
   return db;
 }
 
-const countVisit = (db: Client, name: string) => db.counter(name, { ttlMs: 12_000 }).add(1n, QUORUM);
+const countVisit = (db: Client, name: string) => addPlainly(db.counter(name, { ttlMs: 12_000 }), 1n);
 
 staged('while a node is dead an expired counter becomes one record, and stays gone', { nodes: 3 }, async (t, stage) => {
   const { cluster } = stage;
   const db = await visitWhileNodeDies(stage, countVisit);
-  await db.counter('visits:0').add(7n, QUORUM);
+  await addPlainly(db.counter('visits:0'), 7n);
   t.true(entriesAt(stage, 'n1') > 5 * VISITORS);
   const expected = [VISITORS + 1, VISITORS + 1];
   const entries = () => ['n1', 'n2'].map((name) => entriesAt(stage, name));
@@ -73,7 +72,7 @@ staged('a counter that wrong clocks have sealed counts again when they are right
   const expiresAt = new Date(stage.ports.clock.wallMs() + HOUR_MS / 2);
   const db = await visitWhileNodeDies(stage, async (db, name) => {
     await countVisit(db, name);
-    await db.counter(name, { expiresAt }).add(1n, QUORUM);
+    await addPlainly(db.counter(name, { expiresAt }), 1n);
   });
   for (const name of ['n1', 'n2']) world.jumpWallClock(name, HOUR_MS);
   await until(stage, () => entriesAt(stage, 'n1') === VISITORS && entriesAt(stage, 'n2') === VISITORS);
@@ -82,13 +81,7 @@ staged('a counter that wrong clocks have sealed counts again when they are right
   cluster.start(['n3']);
   for (let at = 0; at < VISITORS; at++) {
     const counter = db.counter(`visits:${at}`, { expiresAt });
-    await counter.add(100n, QUORUM);
+    await addPlainly(counter, 100n);
     t.is(await counter.get({ consistency: 'all', timeoutMs: 10_000 }), 100n);
   }
-});
-
-test('a cluster of format 7 gets no seal, which its older nodes would take for a removal', async (t) => {
-  const stage = new BackupStage(1, { awaits: true, nodes: 3, formats: new Map([['n1', 7]]) });
-  await stage.settle(visitWhileNodeDies(stage, countVisit).then(() => stage.pause(20_000)));
-  t.true(entriesAt(stage, 'n1') > 5 * VISITORS);
 });

@@ -1,6 +1,7 @@
 import { type Client, createClient } from '@memdb/client';
 import { clientOperationId, Namespace, Opcode, Resolution } from '@memdb/protocol';
 import test from 'ava';
+import { addPlainly } from '../counters/plain-add.js';
 import { BareClient, type BareReply } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -28,7 +29,9 @@ const named = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${index.toString().padStart(5, '0')}`);
 
 async function addToAll(db: Client, names: readonly string[], consistency: 'quorum' | 'serial'): Promise<void> {
-  await Promise.all(names.map((name) => db.counter(name).add(1n, { consistency })));
+  await Promise.all(
+    names.map((name) => (consistency === 'serial' ? db.counter(name).add(1n) : addPlainly(db.counter(name), 1n))),
+  );
 }
 
 test('a counter scan lists every counter once, whether or not it uses Paxos, and lists no ordinary keys', async (t) => {

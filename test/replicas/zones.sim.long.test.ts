@@ -27,7 +27,7 @@ for (const roundTripMs of [40, 80]) {
       const costs = await costsOf(stage, {
         'set at one': (key) => db.set(place + key, 'x', { consistency: 'one' }),
         'get at one': (key) => db.get(place + key, { consistency: 'one' }),
-        'add at one': (key) => db.counter(place + key).add(1n),
+        'add at one': (key) => db.counter(place + key).add(1n, { consistency: 'one' }),
         'set at quorum': (key) => db.set(place + key, 'y'),
         'get at quorum': (key) => db.get(place + key),
         'serial write of a fresh key': (key) => db.cas(`serial ${place}${key}`, undefined, '1'),

@@ -2,6 +2,7 @@ import type { Client, OperationOptions } from '@memdb/client';
 import { Namespace } from '@memdb/protocol';
 import test from 'ava';
 import { clientOn, failureOf, pass, withClient } from '../client/support/client-stage.js';
+import { addPlainly } from '../counters/plain-add.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { type Pending, SerialStage } from '../harness/simulator/world/serial-stage.js';
 
@@ -43,7 +44,7 @@ for (const nodes of [3, 5])
         const lifetime = { ttlMs: 3_600_000 };
         await db.set('plain', 'Ada', { ...ALL, ...lifetime });
         await db.cas('serial', undefined, 'Ada', lifetime);
-        await db.counter('plain').add(2n, ALL);
+        await addPlainly(db.counter('plain'), 2n, 'all');
         await db.counter('serial', { consistency: 'serial' }).add(2n);
         await pass(cluster, 500);
         for (const name of cluster.names.slice(0, 3 - alive)) cluster.crash(name);

@@ -5,16 +5,17 @@ import { expiryOfSerialAdd, TIMES_PER_LIFETIME_MAX } from '../../src/counters/li
 import { RegisterParts } from '../../src/model/register-parts.js';
 import { Span } from '../../src/model/span.js';
 import { Applications } from '../../src/provisioning/applications.js';
-import { addToRegister, deleteFromRegister, plainPartsOf } from '../../src/serial/counter-add.js';
+import { addToRegister, deleteFromRegister, PlainSums } from '../../src/serial/counter-add.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { CounterEntries } from '../../src/storage/index/counter-entries.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
+import { addPlainly } from '../counters/plain-add.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 
 const THREE = { nodes: 3 };
 const FIVE = { max: 5n };
-const sums = () => ({ parts: new RegisterParts(), plainParts: new Map() });
+const sums = () => ({ parts: new RegisterParts(), plain: new PlainSums() });
 
 test('a serial add is rounded up by at most a sixteenth, and one lifetime has few expiries', (t) => {
   const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(30), fc.nat(999), (nowMs, bits, more) => {
@@ -74,37 +75,39 @@ staged('a plain subtraction frees a quota, also after it was deleted', THREE, as
   }
 });
 
-staged('a subtraction frees a part of a sliding window only until that would have expired', {}, async (t, stage) => {
-  const limiter = stage.db.counter('c', { ttlMs: 20_000 });
-  await limiter.tryAdd(5n, FIVE);
-  await stage.pause(10_000);
-  await limiter.subtract(2n);
-  const { remaining, retryAfterMs = 0 } = await limiter.tryAdd(3n, FIVE);
-  t.true(remaining === 2n && retryAfterMs > 9000 && retryAfterMs < 11_500, `${remaining} ${retryAfterMs}`);
-  await stage.pause(retryAfterMs);
-  t.like(await limiter.tryAdd(5n, FIVE), { added: true, remaining: 0n });
-  t.false((await limiter.tryAdd(1n, FIVE)).added);
-});
+for (const consistency of ['one', 'quorum'] as const)
+  staged(
+    `a subtraction at ${consistency} frees a sliding window only until its add has expired`,
+    {},
+    async (t, stage) => {
+      const limiter = stage.db.counter('c', { ttlMs: 20_000 });
+      await limiter.tryAdd(5n, FIVE);
+      await stage.pause(10_000);
+      await limiter.subtract(2n, { consistency });
+      const { remaining, retryAfterMs = 0 } = await limiter.tryAdd(3n, FIVE);
+      t.true(remaining === 2n && retryAfterMs > 9000 && retryAfterMs < 11_500, `${remaining} ${retryAfterMs}`);
+      await stage.pause(retryAfterMs);
+      t.like(await limiter.tryAdd(5n, FIVE), { added: true, remaining: 0n });
+      t.false((await limiter.tryAdd(1n, FIVE)).added);
+    },
+  );
 
-test('a proposer that has missed the removals of a deletion frees nothing for their entries', (t) => {
+test('in format 8 a proposer that has missed the removals of a deletion frees nothing for their entries', (t) => {
   const collectEntries: CounterEntries['collectEntries'] = (_hash, _view, _start, _length, into) => {
     into.push(1, 10, 40, 0, 0, 0, 998);
     into.push(2, 60, 61, 0, 0, 0, 1);
   };
-  const freedOf = (register: RegisterParts) =>
-    plainPartsOf({ collectEntries } as CounterEntries, { hash: 0, key: new Span() }, register, 1000).get(0);
+  const freedOf = (register: RegisterParts) => {
+    const plain = Object.assign(new PlainSums(), { isCounted: false });
+    plain.loadHeld({ collectEntries } as CounterEntries, { hash: 0, key: new Span() }, register, 1000);
+    return plain.sum;
+  };
   const operation = new SerialOperation();
   operation.setAdd(1n, { ttlMs: 0, expiresAtMs: 0 }, 5n);
   const counter = sums();
   deleteFromRegister(counter, 50);
   addToRegister(counter, operation, { wallMs: 1000, beginMs: 1000 });
   t.deepEqual([freedOf(sums().parts), freedOf(counter.parts)], [-999n, -1n]);
-});
-
-test('a cluster of an older format refuses tryAdd, and says why', async (t) => {
-  const stage = new BackupStage(1, { awaits: true, formats: new Map([['n1', 6]]) });
-  const error = { code: 'not-supported', message: /format 7/ };
-  await t.throwsAsync(stage.settle(stage.db.counter('c').tryAdd(1n, FIVE)), error);
 });
 
 staged('a limiter admits all calls within its limit, and exactly its maximum of a burst', THREE, async (t, stage) => {
@@ -137,9 +140,8 @@ staged('a refused amount fits when it is told, and no sooner', {}, async (t, sta
   t.deepEqual(await limiter.tryAdd(6n, FIVE), { added: false, remaining: 0n });
 });
 
-staged('a quota bounds only the serial adds, and bad arguments are refused', {}, async (t, { db }) => {
+staged('a quota bounds the counter, and bad arguments are refused', {}, async (t, { db }) => {
   const quota = db.counter('c');
-  await quota.add(100n);
   t.deepEqual(await quota.tryAdd(4n, FIVE), { added: true, remaining: 1n, retryAfterMs: 0 });
   t.deepEqual(await quota.tryAdd(2n, FIVE), { added: false, remaining: 1n });
   t.deepEqual(await quota.tryAdd(1n, { max: 2n }), { added: false, remaining: 0n });
@@ -159,7 +161,7 @@ staged('a quota bounds only the serial adds, and bad arguments are refused', {},
     [1n, { max: 5n, expiresAt: new Date(2e12) }],
   ])
     await t.throwsAsync(quota.tryAdd(amount as bigint, options as typeof FIVE), { code: 'bad-request' });
-  t.is(await quota.get(), 105n);
+  t.is(await quota.get(), 5n);
 });
 
 staged('a burst that waits for a dead proposer counts once, and from when it is admitted', THREE, async (t, stage) => {
@@ -200,11 +202,12 @@ staged('a refused retry keeps a late first attempt from counting', THREE, async 
   }
 });
 
-staged('a limiter goes on in a full application, which gets no new counter', THREE, async (t, stage) => {
+staged('counters go on in a full application, which gets no new one', THREE, async (t, stage) => {
   const operator = new Applications(operatorOptions(stage.cluster, stage.ports, 5000));
   const db = applicationClient(stage.cluster, stage.ports, await operator.create('shop', { memory: 64 * 1024 }));
   const limiter = db.counter('old', { ttlMs: 1000 });
   await limiter.tryAdd(1n, FIVE);
+  await addPlainly(db.counter('stored'), 7n, 'all');
   for (let at = 0; !((await db.set(`k${at}`, 'x'.repeat(30_000)).catch((error) => error)) instanceof MemDbError); at++);
   for (let window = 0; window < 3; window++) {
     await stage.pause(1100);
@@ -213,6 +216,7 @@ staged('a limiter goes on in a full application, which gets no new counter', THR
   }
   await t.throwsAsync(db.counter('new').tryAdd(1n, FIVE), { code: 'memory-full' });
   await t.throwsAsync(db.counter('new').subtract(1n), { code: 'memory-full' });
+  t.deepEqual([await db.counter('stored').add(1n), await db.counter('stored').add(1n)], [8n, 9n]);
   for (const consistency of ['one', 'serial'] as const) {
     await limiter.subtract(1n, { consistency });
     t.like(await limiter.tryAdd(1n, FIVE), { added: true, remaining: 0n });

@@ -2,13 +2,29 @@ import type { Client } from '@memdb/client';
 import test from 'ava';
 import type { RequestKind } from '../../src/server/replication-components.js';
 import { all, pass, withClient } from '../client/support/client-stage.js';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { BareConnections } from '../harness/simulator/actors/connections.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 
+type Call = (db: Client, cluster: SimCluster) => Promise<unknown>;
+
+const BARE = new WeakMap<SimCluster, BareConnections>();
+
+/** A plain add at `quorum`, which only older clients make. */
+async function addAtQuorum(cluster: SimCluster): Promise<void> {
+  const connections = BARE.get(cluster) ?? new BareConnections(cluster.world, 'older');
+  BARE.set(cluster, connections);
+  while (connections.to('n1') === undefined) await pass(cluster, 1);
+  await new Promise<void>((resolve, reject) =>
+    connections.to('n1')?.counterAdd('c', LEVEL.quorum, 1n, ({ error }) => (error ? reject(error) : resolve())),
+  );
+}
+
 /** A call of each kind. The type makes a new kind take part in all of these tests. */
-const CALLS: Readonly<Record<RequestKind, (db: Client) => Promise<unknown>>> = {
+const CALLS: Readonly<Record<RequestKind, Call>> = {
   writes: (db) => db.set('k:plain', 'v'),
   reads: (db) => db.get('k:plain'),
-  counterAdds: (db) => db.counter('c').add(1n, { consistency: 'quorum' }),
+  counterAdds: (_db, cluster) => addAtQuorum(cluster),
   counterReads: (db) => db.counter('c').get(),
   scans: (db) => all(db.keys()),
   ranges: (db) => all(db.range({ prefix: 'k:' })),
@@ -20,7 +36,7 @@ const PROMPT_MS = 50;
 
 function withWarmClient(program: (db: Client, cluster: SimCluster) => Promise<void>): Promise<void> {
   return withClient({ hasOneOrder: true }, async (db, cluster) => {
-    for (const call of Object.values(CALLS)) await call(db);
+    for (const call of Object.values(CALLS)) await call(db, cluster);
     await pass(cluster, 200);
     await program(db, cluster);
   });
@@ -43,7 +59,7 @@ async function coordinatorAndPeers(cluster: SimCluster, kind: RequestKind): Prom
   }
 }
 
-for (const [kind, call] of Object.entries(CALLS) as [RequestKind, (db: Client) => Promise<unknown>][]) {
+for (const [kind, call] of Object.entries(CALLS) as [RequestKind, Call][]) {
   test(`${kind}: a request goes on at once in a new epoch`, (t) =>
     withWarmClient(async (db, cluster) => {
       const { world, names } = cluster;
@@ -66,7 +82,7 @@ for (const [kind, call] of Object.entries(CALLS) as [RequestKind, (db: Client) =
         names.every((name, at) => cluster.node(name).topology?.epoch !== epochs[at]);
       const repeat = async (): Promise<void> => {
         for (let beganMs = world.nowMs; !isOver(); beganMs = world.nowMs) {
-          await call(db);
+          await call(db, cluster);
           longestMs = Math.max(longestMs, world.nowMs - beganMs);
         }
       };
@@ -80,7 +96,7 @@ for (const [kind, call] of Object.entries(CALLS) as [RequestKind, (db: Client) =
       withWarmClient(async (db, cluster) => {
         const beganMs = cluster.world.nowMs;
         delayPeers(cluster, 2);
-        const answer = call(db);
+        const answer = call(db, cluster);
         const nodes = await coordinatorAndPeers(cluster, kind);
         t.true((cluster.node(nodes[0]).replication?.pending ?? 0) > 0);
         if (isDead) cluster.crash(nodes[peer], { powerLoss: false });
@@ -104,11 +120,11 @@ for (const [kind, call] of Object.entries(CALLS) as [RequestKind, (db: Client) =
         const [beganMs, lsn] = [world.nowMs, store?.lastLsn ?? 0];
         behaviour.syncMsMin = behaviour.syncMsMax = 30;
         // A read waits only for records that are not durable yet.
-        const writes = [db.set('k:plain', name), db.counter('c').add(1n)];
+        const writes = [db.set('k:plain', name), db.counter('c').add(1n, { consistency: 'one' })];
         while ((store?.lastLsn ?? 0) === lsn) await pass(cluster, 0.1);
         await pass(cluster, 10);
         Object.assign(behaviour, before);
-        await Promise.all([call(db), call(db)]);
+        await Promise.all([call(db, cluster), call(db, cluster)]);
         waitsMs.push(world.nowMs - beganMs);
         await Promise.all(writes);
       }

@@ -106,19 +106,19 @@ export interface WriteOptions extends OperationOptions {
 
 export interface AddOptions extends OperationOptions {
   /**
-   * How many replicas must have the add durably before it resolves; a `serial` add counts exactly once. Default: the
-   * handle's `consistency`, or else `one`, regardless of the client's.
+   * `one` needs no majority, and returns no value. `all` waits for every replica. Default: the handle's `consistency`, or
+   * else `quorum`, regardless of the client's.
    */
   readonly consistency?: ConsistencyLevel;
 }
 
-/** Options of a serial (Paxos) counter add, which counts exactly once and returns the new value. */
+/** Options of an add that returns the counter's value, whatever its handle's consistency is. */
 export interface SerialAddOptions extends AddOptions {
-  readonly consistency: 'serial';
+  readonly consistency: 'quorum' | 'serial';
 }
 
 export interface TryAddOptions extends OperationOptions {
-  /** The most that the counter's serial adds may sum to. */
+  /** The most that the counter may reach. */
   readonly max: bigint;
 }
 
@@ -132,16 +132,13 @@ export interface EntriesOptions extends KeysOptions, ReadOptions {
   readonly cursor?: string | null | undefined;
 }
 
-/** The options of one handle of a counter. By default its adds are plain, and count for ever. Its limits are the default of its calls. */
+/** The options of one handle of a counter. By default its adds count for ever. Its limits are the default of its calls. */
 export interface CounterOptions extends OperationOptions {
-  /**
-   * The default consistency of the handle's calls. With `serial` each add counts exactly once and returns the sum, also
-   * while a node fails.
-   */
+  /** The default consistency of the handle's calls. With `one` its adds need no majority, and return no value. */
   readonly consistency?: ConsistencyLevel | undefined;
   /** Each add counts for this many milliseconds, rounded up by at most a sixteenth or a second. */
   readonly ttlMs?: number | undefined;
-  /** Each add counts until this time. A counter takes 256 different times. */
+  /** Each add counts until this time. A counter takes 1,024 different times, and 256 at consistency `one`. */
   readonly expiresAt?: Date | undefined;
 }
 

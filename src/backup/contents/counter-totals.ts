@@ -10,8 +10,7 @@ import {
   viewOf,
   type WireStamp,
 } from '@memdb/protocol';
-import type { CounterSums, WholeCounter } from '../../migrate/entry.js';
-import { isZero } from '../../migrate/target/set-counter.js';
+import type { WholeCounter } from '../../migrate/entry.js';
 import { partsOfRegisterAt } from '../../model/counter-register.js';
 import { ENTRY_ID_BYTES, isEntryKind, nameHash } from '../../model/record.js';
 import { type DescribedRecord, describeRecord } from '../../storage/recovery/log-inspect.js';
@@ -67,7 +66,7 @@ export class CounterTotals {
   }
 }
 
-function sumsOf({ added, removed }: Summands, wallMs: number): CounterSums {
+function sumsOf({ added, removed }: Summands, wallMs: number): CounterParts {
   const parts: CounterParts = new Map();
   for (const [id, summand] of added) {
     const removal = removed.get(id);
@@ -75,12 +74,7 @@ function sumsOf({ added, removed }: Summands, wallMs: number): CounterSums {
     for (const [expiresAtMs, sum] of summand.parts)
       addToPart(parts, expiresAtMs, sum - (removal?.parts.get(expiresAtMs) ?? 0n));
   }
-  const register = added.get('')?.parts;
-  return new Map(
-    [...addLiveParts(new Map(), parts, wallMs)]
-      .map(([expiresAtMs, value]) => [expiresAtMs, { value, serial: register?.get(expiresAtMs) ?? 0n }] as const)
-      .filter(([, sum]) => !isZero(sum)),
-  );
+  return new Map([...addLiveParts(new Map(), parts, wallMs)].filter(([, sum]) => sum !== 0n));
 }
 
 function addSummands(chunk: Uint8Array, logs: BackupLogs, counters: Map<string, Summands>): void {

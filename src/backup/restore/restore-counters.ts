@@ -1,5 +1,6 @@
 import type { Client } from '@memdb/client';
-import { type CounterSums, valueOfSums, type WholeCounter } from '../../migrate/entry.js';
+import { type CounterParts, sumOfParts } from '@memdb/protocol';
+import type { WholeCounter } from '../../migrate/entry.js';
 import { COUNTERS_IN_FLIGHT, CounterWriter } from '../../migrate/target/counter-writer.js';
 import { readCounter } from '../../migrate/target/set-counter.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -30,20 +31,14 @@ export async function restoreCounters(
   options: CounterOptions,
 ): Promise<CounterCounts> {
   const { existing, onWarning } = options;
-  const onDiffering = ({ name, sums }: WholeCounter, held: CounterSums): void => {
+  const onDiffering = ({ name, sums }: WholeCounter, held: CounterParts): void => {
     if (existing === 'refuse') throwCounterExists(name);
-    onWarning(`the counter ${showValue(name)} stays at ${valueOfSums(held)}, and the backup has ${valueOfSums(sums)}`);
+    onWarning(`the counter ${showValue(name)} stays at ${sumOfParts(held)}, and the backup has ${sumOfParts(sums)}`);
   };
   const keepsExisting = existing !== 'overwrite';
-  const writer = new CounterWriter({
-    ...options,
-    keepsExisting,
-    isWhole: true,
-    remedy: 'go on with --merge',
-    onDiffering,
-  });
+  const writer = new CounterWriter({ ...options, keepsExisting, isWhole: true, onDiffering });
   for (const counter of counters) await writer.add(counter, `the counter ${showValue(counter.name)}`);
-  await writer.finish();
+  await writer.flush();
   const { written, same, differing } = writer.counts;
   return { countersWritten: written, countersKept: same + differing, countersDiffering: differing };
 }

@@ -1,13 +1,13 @@
 import { inParallel } from '@memdb/client/tools';
-import { byteText, textBytes } from '@memdb/protocol';
+import { byteText, type CounterParts, textBytes } from '@memdb/protocol';
 import { showValue } from '../../terminal/value-text.js';
 import { sides } from '../codecs/differences.js';
-import type { CounterSum, CounterSums, EntryOrRejection } from '../entry.js';
+import type { EntryOrRejection } from '../entry.js';
 import { addressOfId, idOf, type KeyAddress } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { COUNTERS_IN_FLIGHT } from '../target/counter-writer.js';
 import { surplusKeys } from '../target/held-locks.js';
-import { isSameSum, readCounter, ZERO_SUM } from '../target/set-counter.js';
+import { readCounter } from '../target/set-counter.js';
 import { besideStored, keyEntryOf } from '../target/whole-keys.js';
 import { addressOfLine, type CompareOptions, compareLibrary, differenceOfLine } from './compare-keys.js';
 
@@ -23,7 +23,7 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
   const { selection, nowMs, onDifference } = options;
   // Of several lines for one key the last counts, so differences are reported at the end.
   const differences = new KeyMap<string>();
-  const counters = new Map<string, Map<number, CounterSum>>();
+  const counters = new Map<string, CounterParts>();
   for await (const [line, stored] of besideStored(options, lines)) {
     const address = addressOfLine(line);
     if ((keyEntryOf(line)?.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs()) continue;
@@ -34,8 +34,8 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
     } else if ('reason' in line) onDifference(line.place, line.reason, false);
     else if ('entry' in line && line.entry.kind === 'library') await compareLibrary(options, line.entry.code);
     else if ('entry' in line && line.entry.kind === 'counter') {
-      const { name, value, serial, expiresAtMs = 0 } = line.entry;
-      counters.set(byteText(name), (counters.get(byteText(name)) ?? new Map()).set(expiresAtMs, { value, serial }));
+      const { name, value, expiresAtMs = 0 } = line.entry;
+      counters.set(byteText(name), (counters.get(byteText(name)) ?? new Map()).set(expiresAtMs, value));
     }
   }
   for (const [id, difference] of differences)
@@ -49,7 +49,7 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
 
 async function compareCounters(
   { client, selection, timeoutMs, nowMs, onDifference }: FileOptions,
-  saved: ReadonlyMap<string, CounterSums>,
+  saved: ReadonlyMap<string, CounterParts>,
 ): Promise<void> {
   const names = new Set(saved.keys());
   if (selection.hasAllDatabases && selection.targets.includes(0))
@@ -61,15 +61,11 @@ async function compareCounters(
   });
 }
 
-function differenceOfSums(source: CounterSums, stored: CounterSums, nowMs: number): string | undefined {
+function differenceOfSums(source: CounterParts, stored: CounterParts, nowMs: number): string | undefined {
   const pairs = [...new Set([...source.keys(), ...stored.keys()])]
     .filter((expiresAtMs) => expiresAtMs === 0 || expiresAtMs > nowMs)
-    .map((expiresAtMs) => [source, stored].map((sums): CounterSum => sums.get(expiresAtMs) ?? ZERO_SUM));
-  const totals = (field: keyof CounterSum): string[] =>
-    [0, 1].map((side) => `${pairs.reduce((sum, pair) => sum + (pair[side][field] ?? 0n), 0n)}`);
-  if (pairs.every(([one, other]) => isSameSum(other, one))) return undefined;
-  const [values, serials] = [totals('value'), totals('serial')];
-  if (values[0] !== values[1]) return `its value is ${sides(values[0], values[1])}`;
-  const isOnlyKind = pairs.every(([one, other]) => one.value === other.value) && serials[0] !== serials[1];
-  return isOnlyKind ? `its serial adds sum to ${sides(serials[0], serials[1])}` : 'its adds expire at other times';
+    .map((expiresAtMs) => [source, stored].map((sums) => sums.get(expiresAtMs) ?? 0n));
+  if (pairs.every(([one, other]) => one === other)) return undefined;
+  const values = [0, 1].map((side) => `${pairs.reduce((sum, pair) => sum + pair[side], 0n)}`);
+  return values[0] === values[1] ? 'its adds expire at other times' : `its value is ${sides(values[0], values[1])}`;
 }

@@ -3,14 +3,7 @@ import { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
-import {
-  type CounterSum,
-  type Entry,
-  type EntryOrRejection,
-  entryFromFields,
-  isCounter,
-  normalizeFieldName,
-} from '../entry.js';
+import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from '../entry.js';
 import { type Origin, originOfMember } from '../origin.js';
 import { partToJson } from './collection-json.js';
 
@@ -23,7 +16,7 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
   const { expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
   if (entry.kind === 'counter')
-    return { ...bytesField('counter', entry.name), ...sumToJson(entry), ...(expiresAt && { expiresAt }) };
+    return { ...bytesField('counter', entry.name), value: `${entry.value}`, ...(expiresAt && { expiresAt }) };
   const { key, database } = entry;
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
   return {
@@ -34,13 +27,6 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
     ...content,
     ...(expiresAt && { expiresAt }),
   };
-}
-
-/** A sum of one kind of adds has null for the other kind, which older imports ignore. */
-function sumToJson({ value, serial }: CounterSum): JsonObject {
-  if (serial === undefined) return { value: `${value}` };
-  if (serial === 0n) return { value: `${value}`, serial: null };
-  return { value: `${value}`, ...(serial === value ? { plain: null } : { serial: `${serial}` }) };
 }
 
 interface JsonOptions {
@@ -137,7 +123,6 @@ function parseJsonEntry(
   if (!json.startsWith('{')) return rejected('it is not a JSON object such as {"key":"a","value":"1"}');
   const fields = new Map<string, string>();
   let origin: Origin | undefined;
-  let absentKind: string | undefined;
   for (const { name = '', source } of jsonParts(json)) {
     const field = normalizeFieldName(name);
     if (source !== 'null') {
@@ -145,12 +130,9 @@ function parseJsonEntry(
       fields.set(field, storedText(source));
     } else if (field === 'value')
       return rejected('its value is null: leave the line out, or write "" for an empty value');
-    else if (field === 'serial' || field === 'plain') absentKind = field;
     else origin ??= originOfMember(name);
   }
   if (origin !== undefined && fields.size === 0) return { origin };
-  if (absentKind !== undefined && isCounter(fields) && !fields.has('serial'))
-    fields.set('serial', absentKind === 'serial' ? '0' : (fields.get('value') ?? ''));
   const entry = entryFromFields(fields, nowMs);
   return { found: typeof entry === 'string' ? { place, reason: entry } : { place, entry }, origin };
 }

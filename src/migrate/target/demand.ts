@@ -15,7 +15,6 @@ const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
 /** What a collection of a main store counts against its application's limit, beside what a string does. */
 const COUNTED_COLLECTION_BYTES = 76;
-const COUNTER_ENTRY_OVERHEAD_BYTES = 68;
 const REGISTER_OVERHEAD_BYTES = 108;
 const REGISTER_PART_BYTES = 16;
 const SAMPLES_MAX = 2048;
@@ -158,14 +157,13 @@ export class Demand {
     if (database === undefined) store.liveBytes += weight * size.keys * this.#mainStores.prefixBytes;
   }
 
-  /** A counter has an entry for each expiry of its plain adds, and one register for all serial ones. */
+  /** A counter has one register, with a part for each expiry. */
   addCounter({ name, sums }: WholeCounter): void {
     const nameBytes = name.length + this.#mainStores.prefixBytes;
     const isFollowing = this.#registerName !== undefined && Buffer.compare(this.#registerName, name) === 0;
     let [bytes, hasRegister] = [0, isFollowing];
-    for (const [expiresAtMs, { value, serial = value }] of sums) {
-      if (serial !== value) bytes += nameBytes + COUNTER_ENTRY_OVERHEAD_BYTES;
-      if (serial === 0n) continue;
+    for (const [expiresAtMs, value] of sums) {
+      if (value === 0n) continue;
       bytes += (hasRegister ? 0 : nameBytes + REGISTER_OVERHEAD_BYTES) + (expiresAtMs === 0 ? 0 : REGISTER_PART_BYTES);
       hasRegister = true;
     }

@@ -5,20 +5,12 @@ const TARGET = 'dist/src/migrate/target';
 /** Planted in what imports and restores share. */
 export const COPY_MUTANTS: readonly Mutant[] = [
   {
-    name: 'copy-makes-all-adds-serial',
-    why: "A copy writes a counter's whole sum as one serial add.",
-    workload: 'copies',
-    file: `${TARGET}/set-counter.js`,
-    find: 'wanted.serial === undefined ?',
-    replace: 'true ?',
-  },
-  {
     name: 'repeated-copy-adds-again',
-    why: 'A repeated run adds the plain part of a counter without regard to what the counter has.',
+    why: 'A repeated run adds the sum of a counter without regard to what the counter has.',
     workload: 'copies',
     file: `${TARGET}/counter-writer.js`,
-    find: 'from: held.get(atMs) ?? ZERO_SUM',
-    replace: 'from: ZERO_SUM',
+    find: 'from: held.get(atMs) ?? 0n',
+    replace: 'from: 0n',
   },
   {
     name: 'import-keeps-low-tokens',

@@ -10,7 +10,7 @@ import { hasRedis, startRedis } from './redis-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
 
 /** A counter that was never added to is still exported if it is named. */
-const nobody = '{"counter":"nobody","value":"0","serial":null}';
+const nobody = '{"counter":"nobody","value":"0"}';
 
 test('importing a file twice is idempotent, and the export matches the file', async (t) => {
   const node = await prepare(t);
@@ -33,7 +33,7 @@ test('importing a file twice is idempotent, and the export matches the file', as
   const exported = withoutOrigin((await runMemDb(t, ['export'], options)).stdout)
     .trimEnd()
     .split('\n');
-  const hits = '{"counter":"hits","value":"42","plain":null}';
+  const hits = '{"counter":"hits","value":"42"}';
   t.deepEqual(exported.filter((line) => !line.includes('session')).sort(), [...lines, bytes, hits].sort());
   const [counted] = withoutOrigin(
     (await runMemDb(t, ['export', '--counter', 'hits', '--prefix', 'session'], options)).stdout,
@@ -69,13 +69,8 @@ test('an export includes all counters, and importing it into another cluster rep
     return withoutOrigin(stdout).trimEnd().split('\n').sort();
   };
   const exported = await exportOf(from);
-  const others = [
-    '{"counter":"tickets","value":"4611686018427387904","plain":null}',
-    '{"counterBase64":"AP8=","value":"-1","serial":null}',
-  ];
-  const pages = names.map((name, index) =>
-    JSON.stringify({ counter: name, value: `${index === 0 ? -5 : index + 1}`, serial: index === 0 ? '-6' : null }),
-  );
+  const others = ['{"counter":"tickets","value":"4611686018427387904"}', '{"counterBase64":"AP8=","value":"-1"}'];
+  const pages = names.map((name, index) => JSON.stringify({ counter: name, value: `${index === 0 ? -5 : index + 1}` }));
   const key = '{"key":"page:0","value":"a key is something else"}';
   t.deepEqual(exported, [...pages, ...others, key].sort());
   t.deepEqual(await exportOf(from, ['--prefix', 'page:']), [...pages, key].sort());

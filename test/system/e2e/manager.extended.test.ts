@@ -257,7 +257,7 @@ async function checkCasAndCounters(t: ExecutionContext, api: ManagerApi, directo
   t.regex(shell.stdout.toString(), /^mine\n0\n.*127\.0\.0\.1/s);
   t.is((await api.call('GET', '/counters/hits')).body.value, '0');
   const added = await api.call('POST', '/counters/hits/add', { amount: '-5' }, { 'Idempotency-Key': 'hits' });
-  t.deepEqual([added.status, added.body], [200, { name: 'hits', added: '-5' }]);
+  t.deepEqual([added.status, added.body], [200, { name: 'hits', added: '-5', value: '-5' }]);
   await api.call('POST', '/counters/hits/add', { amount: '-5' }, { 'Idempotency-Key': 'hits' });
   t.is((await api.call('GET', '/counters/hits')).body.value, '-5', 'a repeat adds nothing');
   const serial = { amount: '7', consistency: 'serial' };

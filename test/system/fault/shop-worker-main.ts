@@ -50,7 +50,7 @@ async function sell(sale: string, item: string): Promise<void> {
   noteHold(machineMs());
   await lock.release();
   await attempt('serial', sale, () => db.counter('serial').add(1n, { consistency: 'serial' }));
-  await attempt('plain', sale, () => db.counter('plain').add(1n, { consistency: 'quorum' }));
+  await attempt('plain', sale, () => db.counter('plain').add(1n));
   await attempt('receipt', sale, drawReceipt);
   console.log('sold');
 }

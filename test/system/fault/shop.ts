@@ -5,7 +5,7 @@ export const LEASE_MS = 3000;
 export const ORDERS_DATABASE = 16;
 export const PRICE = 7;
 
-/** The writes of one sale: the order in a transaction, a serial and a plain add, and a receipt number by `cas`. */
+/** The writes of one sale: the order in a transaction, an add at `serial` and one without options, and a receipt number by `cas`. */
 export const STEPS = ['order', 'serial', 'plain', 'receipt'] as const;
 export type Step = (typeof STEPS)[number];
 

@@ -1,5 +1,5 @@
-import type { ScanPlace } from '@memdb/protocol';
-import { MemDbError, Opcode, scanPosition } from '@memdb/protocol';
+import type { Capabilities, ScanPlace } from '@memdb/protocol';
+import { capabilitiesOf, MemDbError, Opcode, scanPosition } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
@@ -31,6 +31,8 @@ import { type CallKind, checkOptions } from './call-options.js';
 import { KeyPrefix } from './key-prefix.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
 import {
+  ATTEMPT,
+  type AttemptOption,
   OperationIds,
   parseOperationId,
   resolveRequest,
@@ -67,6 +69,7 @@ export class Calls {
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
+  readonly #session: Session;
   readonly #serialContext: SerialContext;
   #isClosed = false;
   /** The unfinished calls that may take several requests. The dispatcher cannot count them, since it sees only those. */
@@ -83,6 +86,7 @@ export class Calls {
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#settings = settings;
+    this.#session = session;
     this.#serialContext = {
       dispatcher,
       ports,
@@ -94,6 +98,11 @@ export class Calls {
 
   get era(): number {
     return this.#dispatcher.era;
+  }
+
+  /** What the cluster's format allows. */
+  get can(): Capabilities {
+    return this.#dispatcher.routes?.can ?? capabilitiesOf(0);
   }
 
   get isClosed(): boolean {
@@ -281,9 +290,16 @@ export class Calls {
   /** Runs a serial (Paxos) operation, with retries. Resolves with the reply as decoded by `read`. */
   serial<Result>(
     ask: SerialOperation,
-    options: (ReadOptions & LaneOption) | undefined,
+    options: (ReadOptions & LaneOption & AttemptOption) | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
+    const attempt = options?.[ATTEMPT];
+    if (attempt !== undefined) {
+      const { id, isRepeated, skip } = attempt;
+      this.#session.observe(id.sequence);
+      const [body, target] = [ask.encode(id, isRepeated, undefined), { kind: 'owners', name: ask, skip } as const];
+      return this.prepared({ opcode: ask.opcode, body, target, hasEffect: true, read }, options);
+    }
     return new Promise((resolve, reject) => {
       this.#checkOpen(options);
       const timeoutMs = this.timeoutOf(options);

@@ -51,6 +51,19 @@ export interface SerialOperation extends SerialName {
   readonly encode: (id: OperationId, isRepeated: boolean, answered: AnsweredRange | undefined) => RequestBody;
 }
 
+/** The option by which a gateway makes one attempt of a serial write under an id of its own, so that another process can make the next. */
+export const ATTEMPT: unique symbol = Symbol.for('memdb.attempt');
+
+export interface AttemptOption {
+  readonly [ATTEMPT]?: {
+    readonly id: OperationId;
+    /** Whether another attempt may have been made, or may be at the same time. */
+    readonly isRepeated: boolean;
+    /** How many of the replicas to pass over. */
+    readonly skip: number;
+  };
+}
+
 /** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
 const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
 
@@ -95,10 +108,11 @@ export function serialAddOperation(
   name: Uint8Array,
   amount: bigint,
   { ttlMs, expiresAtMs }: Lifetime,
+  awaitsAll: boolean,
 ): SerialOperation {
   checkSerialAmount(amount);
   const encode: SerialOperation['encode'] = (id, isRepeated, answered) => (out) => {
-    appendSerialAdd(out, { name, amount, id, answered, isRepeated });
+    appendSerialAdd(out, { name, amount, id, answered, isRepeated, awaitsAll });
     appendLifetime(out, ttlMs, expiresAtMs);
   };
   const opcode = ttlMs + expiresAtMs === 0 ? Opcode.counterAdd : Opcode.counterAddExpiring;
@@ -210,7 +224,7 @@ export function storedVerdictRequest({ id, namespace, key }: OperationReference)
   };
 }
 
-/** Decodes the reply to a serial (Paxos) counter add: the sum of all serial adds so far. */
+/** Decodes the reply to a serial (Paxos) counter add: the counter's value. */
 export function readSerialAddSum(bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
   return decodeSerialAddReply(bytes, view, start, end).value;
 }

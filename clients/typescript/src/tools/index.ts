@@ -1,6 +1,7 @@
 /** What the command line and the manager show of a cluster and its keys. The reports are JSON documents. */
 
 export { sendCommands } from '../calls/send-commands.js';
+export { ATTEMPT, type AttemptOption } from '../calls/serial-operation.js';
 export { resultsOf } from '../databases/many-keys.js';
 export { cursorOfWholeNames } from '../databases/ranges/range-cursor.js';
 export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from './activity.js';

@@ -1,5 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
-import { CounterEntryList, counterHash, partitionOfHash } from '@memdb/protocol';
+import { CounterEntryList, capabilitiesOf, counterHash, formatOf, partitionOfHash } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { checkCounterScan } from '../checks/check-scans.js';
@@ -20,6 +20,8 @@ import type { Tenancy } from './tenancy.js';
 const TIMEOUT_MS = 1000;
 /** Share of the requests that also scan all counters. */
 const SCAN_SHARE = 0.03;
+/** Share of the requests that go to the counters which are used only at the default consistency. */
+const EXACT_SHARE = 0.4;
 /** The most unanswered requests of one connection. */
 const PENDING_MAX = 8;
 
@@ -29,7 +31,7 @@ interface Add {
   readonly begun: number;
   answered: number;
   outcome: 'acknowledged' | 'unknown' | 'not-applied';
-  /** For a serial add: the register's value right after it, from the answer. */
+  /** For a serial add: the counter's value right after it, from the answer. */
   value: bigint | undefined;
 }
 
@@ -46,6 +48,11 @@ interface Ledger {
   readonly rises: boolean;
   /** Amounts are so large that concurrent adds at several nodes may overflow the counter. */
   readonly mayOverflow: boolean;
+  /**
+   * Its history must be linearizable. It has only serial adds of one sign, except that it may begin with a plain one, as a counter of an
+   * older client does.
+   */
+  readonly isExact: boolean;
   readonly adds: Add[];
   readonly reads: Read[];
 }
@@ -65,8 +72,8 @@ export interface CounterLoadOptions {
 /**
  * Clients that use counters, at nodes of their choice and through the library, and the checks on them. Every quorum
  * read lies between the sum of the adds that must count and of those that may. In the end all replicas hold the same
- * entries: all acknowledged adds, some of unknown outcome, and no others. Serial adds, which have one sign per counter,
- * are in one order, and each returns the sum so far. Scans of counters are complete.
+ * entries: all acknowledged adds, some of unknown outcome, and no others. The adds and reads of the exact counters
+ * are in one order, and each returns the value so far. Scans of counters are complete.
  */
 export class CounterLoad {
   readonly #world: SimWorld;
@@ -80,6 +87,8 @@ export class CounterLoad {
   readonly #adder: SerialAdder;
   #client: Client | undefined;
   #moment = 0;
+  /** Whether the cluster had the capability `oneCounterSum` before the first request. */
+  #beganWithOneSum = false;
 
   constructor(
     world: SimWorld,
@@ -101,13 +110,14 @@ export class CounterLoad {
       timeoutMs: TIMEOUT_MS,
       connection: () => this.#anyConnection(),
     });
-    this.#ledgers = Array.from({ length: options.counters }, (_, index) => {
+    this.#ledgers = Array.from({ length: options.counters + Math.min(2, options.counters) }, (_, index) => {
       // The first counter shares its name with a key.
       const name = `${options.tenancy.prefix}${index === 0 ? 'key-0' : `counter-${index}`}`.padEnd(
         options.nameBytes,
         '.',
       );
-      return { name, rises: index % 2 === 0, mayOverflow: index === 3, adds: [], reads: [] };
+      const isExact = index >= options.counters;
+      return { name, rises: index % 2 === 0, mayOverflow: index === 3 && !isExact, isExact, adds: [], reads: [] };
     });
   }
 
@@ -115,6 +125,9 @@ export class CounterLoad {
   run(untilMs: number): void {
     if (this.#ledgers.length === 0) return;
     const options = { key: this.#options.tenancy.key, timeoutMs: TIMEOUT_MS, connectTimeoutMs: 60_000 };
+    const { topology } = this.#cluster;
+    if (this.#client === undefined && topology !== undefined)
+      this.#beganWithOneSum = capabilitiesOf(formatOf(topology)).oneCounterSum;
     this.#client ??= libraryClient(this.#cluster, this.#world.createPorts('counters.client', true), options);
     this.#world.repeat(this.#random, this.#options.intervalMs, untilMs, () => this.#act());
   }
@@ -122,18 +135,25 @@ export class CounterLoad {
   #act(): void {
     const random = this.#random;
     if (random.chance(SCAN_SHARE)) this.#scan();
-    const ledger = random.pick(this.#ledgers);
+    const isExact = random.chance(EXACT_SHARE);
+    const ledger = random.pick(this.#ledgers.filter((one) => one.isExact === isExact));
     const byLibrary = random.chance(0.3);
     const adds = random.chance(0.6);
     const connection = byLibrary ? undefined : this.#anyConnection();
-    if (adds && random.chance(0.2)) this.#addSerially(ledger, byLibrary);
+    const [first] = ledger.adds;
+    if (isExact && first === undefined && ledger.rises && this.#beganWithOneSum) {
+      if (connection !== undefined) this.#add(ledger, connection, false);
+    } else if (isExact && first?.level === LEVEL.quorum && first.answered === Number.POSITIVE_INFINITY) return;
+    else if (adds && (isExact || random.chance(0.2))) this.#addSerially(ledger, byLibrary);
     else if (adds) this.#add(ledger, connection, byLibrary);
     else this.#read(ledger, connection, byLibrary);
   }
 
   #add(ledger: Ledger, connection: BareClient | undefined, byLibrary: boolean): void {
     const random = this.#random;
-    const level = random.pick([LEVEL.one, LEVEL.one, LEVEL.quorum, LEVEL.quorum, LEVEL.all]);
+    // Only older clients make plain adds at the other levels.
+    const levels = byLibrary ? [LEVEL.one] : [LEVEL.one, LEVEL.quorum, LEVEL.quorum, LEVEL.all];
+    const level = ledger.isExact ? LEVEL.quorum : random.pick(levels);
     const size = this.#size(ledger);
     const amount = !ledger.rises && random.chance(0.5) ? -size : size;
     if (!byLibrary && connection === undefined) return;
@@ -150,9 +170,8 @@ export class CounterLoad {
       connection.counterAdd(name, level, amount, ({ error }) => settle(error), TIMEOUT_MS);
       return;
     }
-    const consistency = level === LEVEL.one ? 'one' : level === LEVEL.all ? 'all' : 'quorum';
-    const counter = this.#client?.counter(name);
-    const ended = amount < 0n ? counter?.subtract(-amount, { consistency }) : counter?.add(amount, { consistency });
+    const counter = this.#client?.counter(name, { consistency: 'one' });
+    const ended = amount < 0n ? counter?.subtract(-amount) : counter?.add(amount);
     ended?.then(() => settle(undefined), settle);
   }
 
@@ -173,7 +192,9 @@ export class CounterLoad {
       const ended = value ?? error?.message ?? outcome;
       this.#journal.note(name, () => `serial add ${add.begun} of ${amount} to counter ${name}: ${ended}`);
     };
-    if (byLibrary && this.#client !== undefined) this.#adder.byLibrary(this.#client, name, amount, onEnd);
+    const topology = this.#client?.topology;
+    const consistency = this.#beganWithOneSum && topology !== undefined && this.#random.chance(0.1) ? 'all' : undefined;
+    if (byLibrary && this.#client !== undefined) this.#adder.byLibrary(this.#client, name, amount, consistency, onEnd);
     else if (!this.#adder.byAttempts(name, amount, onEnd)) add.outcome = 'not-applied';
   }
 
@@ -315,7 +336,8 @@ export class CounterLoad {
     }
   }
 
-  #judgeEnd({ name, adds }: Ledger, keepsOne: boolean): void {
+  #judgeEnd(ledger: Ledger, keepsOne: boolean): void {
+    const { name, adds } = ledger;
     const held = this.#held(name);
     const [first] = held;
     if (first === undefined || held.some((one) => one?.join() !== first.join())) {
@@ -324,8 +346,8 @@ export class CounterLoad {
       return;
     }
     const register = BigInt(first[0].slice('register '.length));
-    this.#judgeRegister(name, adds, register);
     const value = sumOf(first);
+    if (ledger.isExact) this.#judgeOrder(ledger, value - register, register);
     let least = 0n;
     let most = 0n;
     for (const { outcome, amount, level } of adds) {
@@ -339,17 +361,28 @@ export class CounterLoad {
     }
   }
 
-  /** The serial adds of one counter have one sign, so the check uses absolute values. */
-  #judgeRegister(name: string, adds: readonly Add[], register: bigint): void {
+  /** The adds of an exact counter have one sign, so the check uses absolute values. `stored` is what its plain add has left. */
+  #judgeOrder({ name, adds, reads }: Ledger, stored: bigint, register: bigint): void {
+    // A plain add without an answer may begin to count at any time.
+    if (stored !== 0n && adds[0].outcome !== 'acknowledged') return;
+    const sizeAbove = (value: bigint): bigint => sizeOf(value - stored);
     const chained = adds
       .filter(({ level, outcome }) => level === LEVEL.serial && outcome !== 'not-applied')
       .map(({ amount, begun, answered, outcome, value }): ChainedAdd => {
         const isSure = outcome === 'acknowledged';
-        return { amount: sizeOf(amount), begun, answered, isSure, value: value === undefined ? value : sizeOf(value) };
+        return {
+          amount: sizeOf(amount),
+          begun,
+          answered,
+          isSure,
+          value: value === undefined ? value : sizeAbove(value),
+        };
       });
-    const seen = new Set([...this.#options.watch.sumsOf(name)].map(sizeOf));
+    for (const { value, begun, answered } of this.#options.forgets ? [] : reads)
+      chained.push({ amount: 0n, begun, answered, isSure: true, value: sizeAbove(value) });
+    const seen = new Set([...this.#options.watch.sumsOf(name)].map(sizeAbove));
     const problem = problemOfChain(chained, seen, sizeOf(register));
-    if (problem !== undefined) this.#broken.add(`the register of the counter: ${problem}`, name);
+    if (problem !== undefined) this.#broken.add(`the counter is not linearizable: ${problem}`, name);
   }
 }
 

@@ -7,10 +7,10 @@ import { replyOrLoss } from './connections.js';
 
 const ATTEMPTS_MAX = 3;
 
-/** The outcome of a serial add, with the register's value if the answer included it. */
+/** The outcome of a serial add, with the counter's value if the answer included it. */
 export interface SerialAddEnd {
   readonly outcome: 'acknowledged' | 'unknown' | 'not-applied';
-  readonly value?: bigint;
+  readonly value?: bigint | undefined;
   readonly error?: MemDbError;
 }
 
@@ -33,13 +33,17 @@ export class SerialAdder {
     this.#session = options.random.uint32();
   }
 
-  byLibrary(client: Client, name: string, amount: bigint, done: (end: SerialAddEnd) => void): void {
+  byLibrary(
+    client: Client,
+    name: string,
+    amount: bigint,
+    consistency: 'all' | undefined,
+    done: (end: SerialAddEnd) => void,
+  ): void {
     const { random } = this.#options;
     const counter = client.counter(name);
-    const added =
-      amount < 0n
-        ? counter.subtract(-amount, { consistency: 'serial' })
-        : counter.add(amount, { consistency: 'serial' });
+    const options = consistency && { consistency };
+    const added = amount < 0n ? counter.subtract(-amount, options) : counter.add(amount, options);
     const onError = (error: MemDbError): void => {
       const { operationId } = error;
       if (error.outcome !== 'unknown' || operationId === undefined || random.chance(0.1)) {

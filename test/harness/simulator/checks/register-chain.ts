@@ -1,4 +1,4 @@
-/** One add to the register of a counter, as its client sees it. Amounts are above 0. */
+/** One add to a counter, as its client sees it. Amounts are above 0, except that a read is an add of 0 with a value. */
 export interface ChainedAdd {
   readonly amount: bigint;
   readonly begun: number;
@@ -26,14 +26,14 @@ export function problemOfChain(
 ): string | undefined {
   const withResult = adds
     .filter(({ value }) => value !== undefined)
-    .sort((a, b) => order(a.value ?? 0n, b.value ?? 0n));
+    .sort((a, b) => order(a.value ?? 0n, b.value ?? 0n) || order(b.amount, a.amount) || a.begun - b.begun);
   const gaps: Gap[] = [];
   let value = 0n;
   let latest = Number.NEGATIVE_INFINITY;
   for (const add of withResult) {
     const after = add.value ?? 0n;
     const before = after - add.amount;
-    if (!seen.has(after)) return `an add was answered with ${after}, which nobody was asked to accept`;
+    if (after !== 0n && !seen.has(after)) return `an add was answered with ${after}, which nobody was asked to accept`;
     if (before < value) return `${add.value} after an add of ${add.amount}, although it was ${value}`;
     if (latest > add.answered) return `an add that led to ${add.value} had ended before one began that led to less`;
     if (before > value) gaps.push({ low: value, high: before, until: add.answered, from: latest });

@@ -32,7 +32,7 @@ async function watchPut(store: Pick<Client, 'watch' | 'set'>, key: string): Prom
   for await (const { kind } of watch) if (kind === 'put') return;
 }
 
-const QUORUM = { consistency: 'quorum' } as const;
+const ONE = { consistency: 'one' } as const;
 const SERIAL = { consistency: 'serial' } as const;
 
 /** Every call of the client below `all`, on a key of its own. */
@@ -57,15 +57,14 @@ const CALLS: Readonly<Record<string, (db: Client, key: string) => Promise<unknow
   entries: (db, key) => db.set(key, 'v').then(() => drain(db.entries({ prefix: key }))),
   watch: watchPut,
   add: (db, key) => db.counter(key).add(1n),
-  'add at quorum': (db, key) => db.counter(key, { ttlMs: 60_000 }).add(1n, QUORUM),
-  'serial add': (db, key) => db.counter(key).add(1n, SERIAL),
+  'add at one': (db, key) => db.counter(key, { ttlMs: 60_000 }).add(1n, ONE),
   tryAdd: (db, key) => db.counter(key, { ttlMs: 60_000 }).tryAdd(1n, { max: 5n }),
   "a counter's get": async (db, key) => {
-    await db.counter(key).add(1n, QUORUM);
+    await Promise.all([ONE, SERIAL].map((options) => db.counter(key).add(1n, options)));
     await Promise.all([db.counter(key).get(), db.counter(key).parts()]);
   },
   "a counter's delete": async (db, key) => {
-    await Promise.all([QUORUM, SERIAL].map((options) => db.counter(key).add(1n, options)));
+    await Promise.all([ONE, SERIAL].map((options) => db.counter(key).add(1n, options)));
     await db.counter(key).delete();
   },
   counters: (db, key) => drain(db.counters({ prefix: key })),

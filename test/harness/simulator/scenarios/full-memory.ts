@@ -224,7 +224,7 @@ class Run extends RedisRun {
     await this.#inParallel(async (writer) => {
       const counter = this.#db.counter(`${writer}`.padEnd(2000, 'c'));
       for (let count = 0; count < 100 && this.broken.length === 0; count++)
-        await this.#expect('an add', counter.add(1n, PATIENT));
+        await this.#expect('an add', counter.add(1n, count % 2 === 0 ? PATIENT : { ...PATIENT, consistency: 'one' }));
     });
   }
 

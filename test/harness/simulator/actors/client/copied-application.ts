@@ -2,7 +2,7 @@ import type { Client } from '@memdb/client';
 import type { SimRandom } from '../../world/sim-random.js';
 import { Shop } from './shop.js';
 
-const [QUORUM, SERIAL] = [{ consistency: 'quorum' }, { consistency: 'serial' }] as const;
+const [ONE, SERIAL] = [{ consistency: 'one' }, { consistency: 'serial' }] as const;
 const LATER = new Date('2100-01-01T00:00:00Z');
 const COUNTERS = Array.from({ length: 24 }, (_, at) => `counter${at}`);
 /** More than one line of an export holds. */
@@ -32,8 +32,10 @@ export class CopiedApplication {
     const random = this.#random;
     for (let left = 1 + random.below(4); left > 0; left--) {
       const counter = db.counter(name, random.chance(0.25) ? { expiresAt: LATER } : {});
-      await counter.add(BigInt(random.pick([-5, 1, 5, 7])), random.pick([QUORUM, SERIAL]));
+      await counter.add(BigInt(random.pick([-5, 1, 5, 7])), random.pick([ONE, SERIAL]));
     }
+    // This leaves the adds at `one` at a majority.
+    await db.counter(name).get();
   }
 
   /** Three customers at once take so many steps each. */
@@ -62,7 +64,7 @@ export class CopiedApplication {
       const parts = sums.map(({ value, expiresAt }) => `${value} until ${expiresAt?.getTime()}`);
       const serial = await counter.add(1n, SERIAL);
       const { added, remaining } = await counter.tryAdd(1n, { max: 6n });
-      return `${name} has ${parts}, then ${serial} by serial adds, and tryAdd gives ${added} with ${remaining} left`;
+      return `${name} has ${parts}, then ${serial}, and tryAdd gives ${added} with ${remaining} left`;
     };
     const answers = await Promise.all(COUNTERS.map(ofCounter));
     for (const store of [db, db.atomic(1)])

@@ -79,7 +79,7 @@ export class EndingCounters extends Incidents {
       const what = `add ${life.adds.length - 1} at one through ${name}`;
       const result = await this.#call(
         (connection, done) => connection.counterChange(life.name, LEVEL.one, add, done, TIMEOUT_MS),
-        () => this.#program.db.counter(life.name, { ttlMs: add.ttlMs }).add(add.amount),
+        () => this.#program.db.counter(life.name, { ttlMs: add.ttlMs }).add(add.amount, { consistency: 'one' }),
         name,
       );
       this.#end(life, what, add, result);

@@ -173,11 +173,19 @@ export class Recipes {
       this.#visitors.push(new CounterLife(`visits-${this.#visitors.length}`, options.movesClocks));
     const life = this.#random.pick(this.#visitors.slice(-8).filter(({ adds }) => adds.length < VISITS_MAX));
     const add = life.beginAdd(world.nowMs, this.#random.pick(VISIT_TTLS_MS));
-    const consistency = this.#random.pick(['quorum', 'quorum', 'serial'] as const);
+    const consistency = this.#random.pick(['one', 'one', 'quorum'] as const);
     const counter = this.db.counter(life.name, { ttlMs: add.ttlMs || undefined });
     const result = await this.#call(life.name, `add for ${add.ttlMs} ms`, counter.add(add.amount, { consistency }));
     if (result instanceof MemDbError) add.isVoid = result.outcome === 'not-applied';
-    else add.heldMs = add.endedMs = world.nowMs;
+    else add.endedMs = world.nowMs;
+    if (consistency === 'quorum') add.heldMs = add.endedMs;
+    else {
+      // A read that counts the add shows that a majority has it.
+      const begunMs = world.nowMs;
+      const value = await this.#call(life.name, 'get', counter.get());
+      const problem = typeof value === 'bigint' ? life.problemOfRead(value, begunMs, world.nowMs) : undefined;
+      if (problem !== undefined) this.#context.broken.add(problem, life.name);
+    }
   }
 
   /** At rest, a range has all events, and exactly what a quota's value leaves is free. `consistency` reaches every node that runs. */
