@@ -77,6 +77,10 @@ export class PartitionVersions {
   purgeableLsn: number = Number.POSITIVE_INFINITY;
   /** How long an expired value is kept before it is purged, so that change-feed watchers can still see it. */
   expiredKeptMs = 0;
+  /** The keys whose expiry must leave a tombstone, since watchers learn only of records. */
+  watchedKeys: { matches(bytes: Uint8Array, start: number, length: number): boolean } | undefined;
+  /** The LSN of the last purge that has erased an expired value of those keys. Their watch began after its survey. */
+  missedExpiryLsn = 0;
 
   /** `listBucketVersions` calls `onBarePromise` for each key that has a Paxos promise but no accepted proposal. */
   constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: IndexedKeyCallback) {
@@ -259,7 +263,7 @@ export class PartitionVersions {
    * watermark to rise.
    */
   surveyForPurge(request: PurgeSurveyRequest, bounds: LocalPurgeLimits): Survey {
-    return new PartitionPurgeSurvey(this.#directory, request, bounds);
+    return new PartitionPurgeSurvey(this.#directory, request, bounds, this.isWatched);
   }
 
   /**
@@ -270,8 +274,18 @@ export class PartitionVersions {
   purge(partition: number, agreed: Watermark, lsn: number): number | undefined {
     const own = this.#directory.watermarks.of(partition);
     const watermark = { ...higherWatermark(own, agreed), lsn: Math.max(own.lsn, Math.min(lsn, this.purgeableLsn)) };
-    return this.#appendWatermarkToLog(partition, watermark) ? this.#directory.purge(partition, watermark) : undefined;
+    if (!this.#appendWatermarkToLog(partition, watermark)) return undefined;
+    return this.#directory.purge(partition, watermark, (segment, offset) => {
+      if (this.isWatched(segment, offset))
+        this.missedExpiryLsn = this.#directory.metas.lsnOf(watermarkMetaName(partition));
+    });
   }
+
+  /** Whether a watch may have reported the value in this record. */
+  readonly isWatched = (segment: Segment, offset: number): boolean =>
+    segment.kindAt(offset) <= RecordKind.serial &&
+    this.watchedKeys?.matches(segment.bytes, offset + RECORD_HEADER_BYTES, recordKeyLength(segment.view, offset)) ===
+      true;
 
   /**
    * Adopts the part of another replica's purge watermark that applies to serial (Paxos-managed) keys, which is safe on

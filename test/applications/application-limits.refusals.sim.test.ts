@@ -55,22 +55,23 @@ staged(
     stage.cluster.crash('n3');
     for (let at = 0; at < 40; at++) await db.delete(`${at}`.padEnd(900, 'k'), PATIENT);
     await db.setMany(Array.from({ length: 10 }, (_, at) => [`large${at}`, VALUE] as const));
-    await db.set('last', 'x'.repeat(30_000));
+    while (!(await isRefused(db.set(`last${stage.world.nowMs}`, VALUE))));
     t.true(await isRefused(db.set('more', 'v')));
     const lockBriefly = async (name: string): Promise<void> => (await db.lock(name, PATIENT)).release();
     t.true(await db.claimPeriod('retention', 60_000));
-    for (let run = 0; run < 400; run++) await lockBriefly('lock:retention');
+    const nameOf = (job: string | number): string => `lock:${job}:`.padEnd(900, 'x');
+    for (let run = 0; run < 70; run++) await lockBriefly(nameOf('retention'));
     const before = usedAt(stage, 'n1', 'shop');
     let refused = 0;
-    for (let order = 0; order < 700; order++)
-      refused += Number(await isRefused(db.tryLock(`lock:${order}`).then((lock) => lock?.release())));
-    t.true(refused > 0 && refused < 400, `${refused}`);
+    for (let order = 0; order < 150; order++)
+      refused += Number(await isRefused(db.tryLock(nameOf(order)).then((lock) => lock?.release())));
+    t.true(refused > 0 && refused < 60, `${refused}`);
     t.true(usedAt(stage, 'n1', 'shop') - before < 2 * 64 * 1024);
-    await t.notThrowsAsync(lockBriefly('lock:retention'));
+    await t.notThrowsAsync(lockBriefly(nameOf('retention')));
     stage.cluster.start(['n3']);
-    await stage.pause(20_000);
-    t.true(await isRefused(db.set('more', 'v')));
-    await t.notThrowsAsync(Promise.all(Array.from({ length: 30 }, (_, at) => lockBriefly(`lock:later:${at}`))));
+    await stage.pause(10_000);
+    for (let at = 0; !(await isRefused(db.set(`again${at}`, VALUE))); at++);
+    await t.notThrowsAsync(Promise.all(Array.from({ length: 30 }, (_, at) => lockBriefly(nameOf(`later:${at}`)))));
   },
 );
 

@@ -4,12 +4,15 @@ import test from 'ava';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 
-/** A cluster whose nodes do not time the tickets. */
-const FORMAT_5 = { formats: new Map(['n1', 'n2', 'n3'].map((node) => [node, 5])) };
 const LEASE = { leaseMs: 1000 };
 
 function clientsOn(cluster: SimCluster, count: number): Promise<Client[]> {
   return Promise.all(Array.from({ length: count }, (_, index) => clientOn(cluster, `c${index}`)));
+}
+
+/** The nodes learn of no lock, as when they have too many. */
+function stopTimingOfLocks(cluster: SimCluster): void {
+  for (const name of cluster.names) Object.assign(cluster.node(name).store?.changedLocks ?? {}, { add: () => {} });
 }
 
 /** How long the call takes from now. */
@@ -78,8 +81,9 @@ test('contenders for a lock get equal turns, and none fails when its proposer is
     t.true(tokens.every((token, at) => at === 0 || token > tokens[at - 1]));
   }));
 
-test('in cluster format 5 a dead holder and each dead waiter cost a lease and the margin, whoever comes and goes', (t) =>
-  withClient(FORMAT_5, async (db, cluster) => {
+test('where nodes do not time a lock, a dead holder and each dead waiter cost a lease and the margin, whoever comes and goes', (t) =>
+  withClient({}, async (db, cluster) => {
+    stopTimingOfLocks(cluster);
     const [holder, waiter, visitor] = await clientsOn(cluster, 3);
     await holder.lock('a', LEASE);
     void waiter.lock('a', { leaseMs: 500 });
@@ -132,8 +136,9 @@ test('a waiter that was evicted joins again, and one that hears no answers does 
     t.true((await waiting).isHeld());
   }));
 
-test("in cluster format 5 tryLock takes a dead holder's lock after its lease, whatever the wall clocks say", (t) =>
-  withClient(FORMAT_5, async (db, cluster) => {
+test("where nodes do not time a lock, tryLock takes a dead holder's lock after its lease, whatever the wall clocks say", (t) =>
+  withClient({}, async (db, cluster) => {
+    stopTimingOfLocks(cluster);
     const { world } = cluster;
     const [dead, ahead, behind] = await clientsOn(cluster, 3);
     world.jumpWallClock('c1', 3_600_000);
@@ -181,6 +186,18 @@ test('no write or deletion ends a lock, and a copy of its value is data', (t) =>
     t.deepEqual([await other.tryLock('order:1'), await held.renew()], [undefined, true]);
     await held.release();
     await t.notThrowsAsync(other.set('order:1', 'data'));
+  }));
+
+test('a deletion that meets a dead lock which no node times starts its timing', (t) =>
+  withClient({}, async (db, cluster) => {
+    stopTimingOfLocks(cluster);
+    await (await clientOn(cluster, 'dead')).lock('a', LEASE);
+    cluster.world.crash('dead');
+    await pass(cluster, 5000);
+    for (const name of cluster.names) Reflect.deleteProperty(cluster.node(name).store?.changedLocks ?? {}, 'add');
+    t.regex(await failureOf(db.delete('a')), /^wrong-type/);
+    await pass(cluster, 2000);
+    t.false(await db.contains('a'));
   }));
 
 test('a lease runs out while its machine is suspended, and a shorter suspension only brings the renewal forward', (t) =>

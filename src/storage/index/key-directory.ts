@@ -392,7 +392,7 @@ export class KeyDirectory {
    * Raises a partition's purge watermark and erases the versions that it covers, up to the watermark's LSN. Returns
    * their number. The caller writes the watermark's meta record.
    */
-  purge(partition: number, watermark: StoredWatermark): number {
+  purge(partition: number, watermark: StoredWatermark, onExpired?: (segment: Segment, offset: number) => void): number {
     this.watermarks.raise(partition, watermark);
     this.versions.hasLateArrival[partition] = 0;
     if (this.versions.purgeableKeys[partition] === 0) return 0;
@@ -415,6 +415,7 @@ export class KeyDirectory {
         verifyRecord(segment, offset);
         if (goneMs !== 0 && segment.kindAt(offset) <= RecordKind.serial)
           this.onExpiringValueGone(partition, goneMs, view, offset);
+        if (goneMs !== 0) onExpired?.(segment, offset);
         hashes.push(hash | 0);
         locations.push(location);
         return;

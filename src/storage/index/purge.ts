@@ -75,6 +75,8 @@ export interface Survey {
   readonly erasable: number;
   /** The highest sequence number among the operation ids that a purge would erase. */
   readonly forgotten: number;
+  /** The cutoff of the limits, or less: an expired value that is watched stays until it has become a tombstone. */
+  readonly cutoffMs: number;
 }
 
 /**
@@ -86,6 +88,8 @@ export class PartitionPurgeSurvey implements Survey {
   limit: number;
   erasable = 0;
   forgotten = 0;
+  cutoffMs: number;
+  readonly #isWatched: (segment: Segment, offset: number) => boolean;
   readonly #request: PurgeSurveyRequest;
   readonly #bounds: LocalPurgeLimits;
   readonly #removals: CounterRemovals;
@@ -95,7 +99,10 @@ export class PartitionPurgeSurvey implements Survey {
     { index, segments, versions, removals }: KeyDirectory,
     request: PurgeSurveyRequest,
     bounds: LocalPurgeLimits,
+    isWatched: (segment: Segment, offset: number) => boolean,
   ) {
+    this.cutoffMs = bounds.cutoffMs;
+    this.#isWatched = isWatched;
     this.#request = request;
     this.#bounds = bounds;
     this.#removals = removals;
@@ -124,6 +131,8 @@ export class PartitionPurgeSurvey implements Survey {
       if (isPurgeable && lsn <= bounds.keptLsn) this.erasable++;
       return;
     }
+    if (goneMs > watermark.cutoffMs && goneMs <= this.cutoffMs && this.#isWatched(segment, offset))
+      this.cutoffMs = Math.ceil(goneMs) - 1;
     if (isEntryKind(kind)) this.#digestEntryId(hash, kind, view, offset);
     const isSerial = isPaxosRecordKind(kind);
     const operationsAt = isSerial ? readSerialHead(SCRATCH_SERIAL_HEAD, view, offset) : 0;

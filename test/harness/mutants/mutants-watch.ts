@@ -20,6 +20,14 @@ const LATE_WATCHERS_SHARE: Edit = {
 /** Planted in the change feed: designs that look right, and lose an event (docs/design/watch.md). */
 export const WATCH_MUTANTS: readonly Mutant[] = [
   {
+    name: 'watch-expiry-without-record',
+    why: 'A value that expires gets no tombstone, so a watch that has resumed never hears of it.',
+    workload: 'watch',
+    file: 'dist/src/keys/expiry.js',
+    find: 'store.partitionVersions.isWatched(segment, offset) ||',
+    replace: '',
+  },
+  {
     name: 'watch-tells-what-one-owner-has',
     why: 'A watcher receives the version of one replica, which a quorum read may not return.',
     workload: 'watch',

@@ -30,8 +30,7 @@ interface Passed {
 const NEAR_MS = 5000;
 
 /**
- * Describes how a watcher's copy of a key differs from what the replicas hold; undefined if it does not. The watcher
- * needs no event for an expiry, since it knows the expiry time.
+ * Describes how a watcher's copy of a key differs from what the replicas hold; undefined if it does not.
  */
 export function differenceOf(
   cluster: SimCluster,
@@ -43,6 +42,8 @@ export function differenceOf(
     if (held === 'down') return 'an owner is down';
     const value = held.text();
     const isOver = received !== undefined && received.expiresAtMs !== 0 && received.expiresAtMs < nowMs + NEAR_MS;
+    if (isOver && received.value !== undefined && received.expiresAtMs < nowMs - NEAR_MS)
+      return `it has not heard that ${valueText(received.value)} @${stampText(received.stamp)} has expired`;
     if (received?.value === undefined || isOver) {
       if (value === undefined || (held.expires && held.expiresAtMs < nowMs + NEAR_MS)) continue;
     } else if (value === received.value && orderOf(held.stamp, received.stamp) === 0) continue;
