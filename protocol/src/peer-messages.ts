@@ -23,6 +23,13 @@ export const VERSION_HEADER_BYTES = 16;
 
 /** Flag of a rejected record in a `streamAck`: the key is managed by Paxos there, so ordinary writes are refused. */
 export const REFUSED_SERIAL = 1;
+/** Likewise, from cluster format 9 on: the receiver cannot tell whether it held this version before. */
+export const REFUSED_UNSURE = 2;
+/**
+ * Frame flag of the reply to a `readVersion` or `repair`: the replica does not count among those that hold the version. It is
+ * `Flag.absent`, which these replies do not have otherwise.
+ */
+export const VERSION_UNCONFIRMED = 4;
 
 /**
  * Flag of a `streamRun` (a batch of replicated log records): it is a catch-up, so the receiver may have some already.

@@ -119,6 +119,11 @@ export class KeyRead extends QuorumRead {
   localValue: 'unwanted' | 'left-out' | 'wanted' = 'wanted';
   readonly key: ScratchBuffer;
   readonly value: ScratchBuffer;
+  /** This node's answer while the read waits for that version to be durable. Its value is in `#pinnedValue`. */
+  pinned: ReportedVersion | undefined = undefined;
+  #pinnedValue: ScratchBuffer | undefined = undefined;
+  /** How often the read has begun again because a newer version overtook its result. */
+  restarts = 0;
   /** For a `quorumGet`: each replica's answer. */
   answers: ReplicaAnswer[] | undefined;
   /** Size of the values in `answers`. */
@@ -149,6 +154,7 @@ export class KeyRead extends QuorumRead {
     this.#replicasWithoutKeyMask = 0;
     this.expiresAtMs = 0;
     this.#isNewestVersionPurged = false;
+    this.pinned = undefined;
     if (this.answers !== undefined) this.#releaseReplicaAnswers();
     if (this.opcode === Opcode.quorumGet) this.answers = [];
     this.value.length = 0;
@@ -189,6 +195,14 @@ export class KeyRead extends QuorumRead {
       this.answers.push({ node: this.set.members[at], kind, counter, stampNode: node, value, expiresAtMs });
     }
     if (this.#replicasWithoutKeyMask !== 0) this.#applyPurgeWatermarks();
+  }
+
+  /** Keeps a copy of this node's version, which later writes may replace before it is durable. */
+  pin(reported: ReportedVersion): void {
+    this.#pinnedValue ??= new ScratchBuffer(this.#memory);
+    const value = this.#pinnedValue;
+    value.set(reported.bytes, reported.view, reported.start, reported.length);
+    this.pinned = Object.assign(new ReportedVersion(), reported, { bytes: value.bytes, view: value.view, start: 0 });
   }
 
   /** Lists the replica at index `at` with the answer of this node, which a read records before any other. */
@@ -304,9 +318,9 @@ export class KeyRead extends QuorumRead {
     );
   }
 
-  /** Whether a version with this stamp and `RecordKind` is at least as new as the newest one seen. */
-  isAtLeastNewestVersion(counter: number, node: number, kind: number): boolean {
-    return compareVersions(counter, node, kind, this.counter, this.node, recordKindOf(this.kind)) >= 0;
+  /** Whether a version with this stamp and `RecordKind` is the newest one seen. */
+  isNewestVersion(counter: number, node: number, kind: number): boolean {
+    return compareVersions(counter, node, kind, this.counter, this.node, recordKindOf(this.kind)) === 0;
   }
 
   /** Frees large buffers before the object goes back to the pool. */
@@ -314,6 +328,9 @@ export class KeyRead extends QuorumRead {
     if (this.answers !== undefined) this.#releaseReplicaAnswers();
     this.key.release();
     this.value.release();
+    this.#pinnedValue?.release();
+    this.pinned = undefined;
+    this.restarts = 0;
   }
 }
 

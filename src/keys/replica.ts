@@ -17,7 +17,7 @@ import {
   VersionKind,
   writeStamp,
 } from '@memdb/protocol';
-import { HELD_SERIAL } from '@memdb/protocol/internal';
+import { HELD_SERIAL, VERSION_UNCONFIRMED } from '@memdb/protocol/internal';
 import { recordHash } from '../model/counter-entry.js';
 import { KeyValue } from '../model/key-value.js';
 import {
@@ -43,6 +43,7 @@ import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import { KEY_IS_SERIAL_ERROR } from '../requests/serial-errors.js';
 import { ERROR_BY_STORE_ADMISSION_RESULT } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
+import { NO_OWN_VERSIONS, type OwnVersions } from './own-versions.js';
 
 /**
  * The replica side of quorum reads and repairs: reports this node's version of a key to coordinators, and stores newer
@@ -58,6 +59,7 @@ export class Replica {
   readonly #scratchVersion: KeyValue = new KeyValue();
   /** Called after a repair has stored a version. `node` is the node that originally wrote that version. */
   onStored: (node: number) => void = () => {};
+  ownVersions: OwnVersions = NO_OWN_VERSIONS;
 
   constructor(store: Store, replies: Replies, held: HeldReplies, hashSeed: number) {
     this.#hashSeed = hashSeed;
@@ -108,14 +110,15 @@ export class Replica {
     const correlation = frameCorrelation(view, start);
     const bodyBytes = VERSION_HEADER_BYTES + expiry + valueLength;
     const durable = !has || found.durable;
+    const flags = has && this.ownVersions.isUnconfirmed(found.counter, found.node, hash) ? VERSION_UNCONFIRMED : 0;
     const at = durable
-      ? this.#replies.begin(target, Opcode.readVersion, 0, correlation, bodyBytes)
+      ? this.#replies.begin(target, Opcode.readVersion, flags, correlation, bodyBytes)
       : this.#repliesAwaitingDurability.holdReply(
           store.lastLsn,
           NO_DEADLINE,
           target,
           Opcode.readVersion,
-          0,
+          flags,
           correlation,
           bodyBytes,
         );
@@ -185,21 +188,26 @@ export class Replica {
     version.valueStart = valueStart;
     version.valueLength = end - valueStart;
     version.expiresAtMs = expiresAtMs;
+    const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
     const stored = this.store(kind, counter, node, version);
+    if (stored !== 'unconfirmed') this.#answerRepair(target, correlation, stored);
+    else this.#answerRepairWhenDecided(target, correlation, counter, hash);
+  }
+
+  #answerRepairWhenDecided(target: ReplyTarget, correlation: number, counter: number, hash: number): void {
+    this.ownVersions.whenDecided(counter, hash, (isConfirmed) =>
+      this.#answerRepair(target, correlation, isConfirmed ? 'stored' : 'superseded'),
+    );
+  }
+
+  #answerRepair(target: ReplyTarget, correlation: number, stored: Exclude<StoreOutcome, 'unconfirmed'>): void {
+    const { lastLsn, durableLsn } = this.#store;
+    const flags = stored === 'superseded' ? VERSION_UNCONFIRMED : 0;
     if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, KEY_IS_SERIAL_ERROR);
     else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, this.#refusal);
-    else if (stored === 'durable' || this.#store.lastLsn <= this.#store.durableLsn) {
-      this.#replies.begin(target, Opcode.repair, 0, correlation, 0);
-    } else
-      this.#repliesAwaitingDurability.holdReply(
-        this.#store.lastLsn,
-        NO_DEADLINE,
-        target,
-        Opcode.repair,
-        0,
-        correlation,
-        0,
-      );
+    else if (stored === 'durable' || lastLsn <= durableLsn)
+      this.#replies.begin(target, Opcode.repair, flags, correlation, 0);
+    else this.#repliesAwaitingDurability.holdReply(lastLsn, NO_DEADLINE, target, Opcode.repair, flags, correlation, 0);
   }
 
   /** Whether the last version that found no room only has to wait for the next log file. */
@@ -231,13 +239,19 @@ export class Replica {
     // An absent key counts as deleted at the purge watermark.
     if (found.serial) return 'serial';
     const heldKind = has ? found.kind : RecordKind.tombstone;
-    if (compareVersions(found.counter, found.node, heldKind, counter, node, kind) >= 0) {
+    const order = compareVersions(found.counter, found.node, heldKind, counter, node, kind);
+    if (order >= 0) {
       // A flipped bit may make it look newer.
       if (has) found.verify();
-      return has && found.durable ? 'durable' : 'stored';
+      const isDurable = has && found.durable;
+      if (this.ownVersions.isUnconfirmed(counter, node, hash)) return 'unconfirmed';
+      const isPurgedDeletion = !has && kind === RecordKind.tombstone;
+      if (order > 0 && !isPurgedDeletion && store.heldStamps.historyOf(counter, node) !== 'held') return 'superseded';
+      return isDurable ? 'durable' : 'stored';
     }
     if (!this.#hasRoomFor(RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength)) return 'full';
     store.append(kind, counter, node, hash, bytes, keyStart, keyLength, bytes, valueStart, valueLength, expiresAtMs);
+    store.heldStamps.note(counter, node);
     this.onStored(node);
     return 'stored';
   }
@@ -281,11 +295,13 @@ export class Replica {
 }
 
 /**
- * The result of storing a version on a replica: `stored` (also if a newer one was already there), `durable` (that one
- * is on disk, so nothing need wait for later records), `full` (no space in
- * the log), or `serial` (refused, since the key is managed by Paxos).
+ * The result of storing a version on a replica.
+ * - `stored`: the replica holds it, or has held it and overwritten it since. `durable`: likewise, and that is on disk.
+ * - `superseded`: it has a newer version, and may never have held this one.
+ * - `unconfirmed`: the version is its own write, which it may still withdraw.
+ * - `full`: no space in the log. `serial`: the key is managed by Paxos.
  */
-export type StoreOutcome = 'stored' | 'durable' | 'full' | 'serial';
+export type StoreOutcome = 'stored' | 'durable' | 'superseded' | 'unconfirmed' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
 

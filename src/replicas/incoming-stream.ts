@@ -1,4 +1,5 @@
 import {
+  capabilitiesOf,
   FRAME_HEADER_BYTES,
   frameEpoch,
   Opcode,
@@ -16,6 +17,7 @@ import {
   writeStamp,
   writeStreamAckHeader,
 } from '@memdb/protocol';
+import { REFUSED_UNSURE } from '@memdb/protocol/internal';
 import { REFUSALS_AWAITING_SYNC_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../requests/replies.js';
@@ -37,7 +39,8 @@ interface RefusedRecord {
   readonly lsn: number;
   readonly counter: number;
   readonly node: number;
-  readonly serial: boolean;
+  /** `REFUSED_SERIAL` and `REFUSED_UNSURE`. */
+  readonly flags: number;
 }
 
 /**
@@ -58,11 +61,13 @@ export class IncomingStream {
   readonly #refusals: RefusedRecord[] = [];
   /** Traces of sampled writes that the sender has announced ahead of their log records, which have not arrived yet. */
   #tracesAwaitingRecords: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
+  readonly #format: () => number;
   #streamId = 0;
   #refusedStreamId = -1;
   #lastReceivedSenderLsn = 0;
 
-  constructor(store: Store, replies: Replies, target: ReplyTarget, turn: Turn) {
+  constructor(store: Store, replies: Replies, target: ReplyTarget, turn: Turn, format: () => number) {
+    this.#format = format;
     this.#turn = turn;
     this.#store = store;
     this.#replies = replies;
@@ -161,11 +166,18 @@ export class IncomingStream {
 
   readonly #onSynced = (): void => this.onDurable(this.#store.durableLsn);
 
-  readonly #onRecordRefusedAsStale = (lsnLow: number, counter: number, node: number, serial: boolean): void => {
+  readonly #onRecordRefusedAsStale = (
+    lsnLow: number,
+    counter: number,
+    node: number,
+    serial: boolean,
+    isUnsure: boolean,
+  ): void => {
     // A record has only the low half of its LSN. The high half follows from the run's last LSN.
     const high = Math.floor(this.#lastReceivedSenderLsn / TWO_32) * TWO_32;
     const lsn = high + lsnLow > this.#lastReceivedSenderLsn ? high + lsnLow - TWO_32 : high + lsnLow;
-    this.#refusals.push({ lsn, counter, node, serial });
+    const doubt = isUnsure && capabilitiesOf(this.#format()).writesOnce ? REFUSED_UNSURE : 0;
+    this.#refusals.push({ lsn, counter, node, flags: (serial ? REFUSED_SERIAL : 0) | doubt });
   };
 
   #resetForNewStreamId(streamId: number): void {
@@ -209,7 +221,7 @@ export class IncomingStream {
       const refusal = refusals[index];
       writeCounter(view, at, refusal.lsn);
       writeStamp(view, at + 8, refusal.counter, refusal.node);
-      if (refusal.serial) view.setUint16(at + 18, REFUSED_SERIAL, true);
+      view.setUint16(at + 18, refusal.flags, true);
       at += STREAM_REFUSAL_BYTES;
     }
   }

@@ -15,6 +15,7 @@ import {
   type WireStamp,
   writeStreamRunHeader,
 } from '@memdb/protocol';
+import { REFUSED_UNSURE } from '@memdb/protocol/internal';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { REPLICATION_BATCH_BYTES_MAX, STREAM_WINDOW_BYTES } from '../model/limits.js';
 import { RecordKind, recordChecksum, recordSalt } from '../model/record.js';
@@ -45,6 +46,14 @@ type CatchUpFrameResult = 'more' | 'end' | 'held';
 /** Delay before a replication stream restarts after the peer refused it. */
 const RETRY_AFTER_REFUSAL_MS = 100;
 
+/** Why a peer has refused a record. Its stamp is that of the newer version, or of the promised ballot. */
+export interface Refusal extends WireStamp {
+  /** The key is serial at the peer, which takes no plain version of it. */
+  readonly isSerial: boolean;
+  /** The peer knows that it has never stored this version. */
+  readonly isNeverHeld: boolean;
+}
+
 export interface OutgoingStreamOptions {
   readonly store: Store;
   readonly timers: Timers;
@@ -53,10 +62,9 @@ export interface OutgoingStreamOptions {
   /** Whether a record in the log is one that this node coordinated for the peer. */
   readonly isForPeer: (bytes: Uint8Array, view: DataView, cursor: LogCursor) => boolean;
   /**
-   * Called when the peer refused the record at `lsn` because it holds the newer version `held`. Precedes the
-   * `onProgress` call for the same acknowledgement.
+   * Called when the peer refused the record at `lsn`. Precedes the `onProgress` call for the same acknowledgement.
    */
-  readonly onRefused: (peer: number, lsn: number, held: WireStamp, serial: boolean) => void;
+  readonly onRefused: (peer: number, lsn: number, refusal: Refusal) => void;
   readonly onProgress: () => void;
 }
 
@@ -95,6 +103,8 @@ export class OutgoingStream {
   /** The flow-control window: most bytes that may be sent and still unacknowledged. */
   #windowBytes = STREAM_WINDOW_BYTES;
   #sentLsn = 0;
+  /** The last record that must be synced before it is sent. */
+  #heldLsn = 0;
 
   constructor(peer: number, options: OutgoingStreamOptions) {
     this.#peer = peer;
@@ -181,10 +191,11 @@ export class OutgoingStream {
   }
 
   /**
-   * Queues a record with this node's share of a counter, which must be synced to disk before it is sent
-   * (docs/design/counters.md). Later records wait behind it, since an acknowledgement covers a prefix.
+   * Queues a record that a crash must not take back once a peer has it: this node's entry of a counter, or the second stamp of a
+   * write. It is sent after its sync. Later records wait behind it, since an acknowledgement covers a prefix.
    */
-  enqueueCounterRecordAfterSync(segment: Segment, offset: number, bytes: number, lsn: number): void {
+  enqueueAfterSync(segment: Segment, offset: number, bytes: number, lsn: number): void {
+    this.#heldLsn = lsn;
     if (this.#state.kind !== 'live') return;
     this.enqueue(segment, offset, bytes, lsn);
     this.#runSyncLsns[this.#runSyncLsns.length - 1] = lsn;
@@ -218,9 +229,13 @@ export class OutgoingStream {
     if (ackStreamId(view, body) !== this.#streamId) return;
     let at = body + STREAM_ACK_HEADER_BYTES;
     for (let index = 0; index < refusals; index++) {
-      const serial = view.getUint16(at + 18, true) === REFUSED_SERIAL;
-      const held = { counter: readCounter(view, at + 8), node: view.getUint16(at + 16, true) };
-      this.#options.onRefused(this.#peer, readCounter(view, at), held, serial);
+      const flags = view.getUint16(at + 18, true);
+      this.#options.onRefused(this.#peer, readCounter(view, at), {
+        counter: readCounter(view, at + 8),
+        node: view.getUint16(at + 16, true),
+        isSerial: (flags & REFUSED_SERIAL) !== 0,
+        isNeverHeld: (flags & REFUSED_UNSURE) === 0,
+      });
       at += STREAM_REFUSAL_BYTES;
     }
     const lsn = ackLsn(view, body);
@@ -349,8 +364,7 @@ export class OutgoingStream {
       }
       const segment = cursor.segment;
       if (!this.#options.isForPeer(segment.bytes, segment.view, cursor)) continue;
-      if (cursor.kind === RecordKind.counterEntry && cursor.lsn > syncedLsn) {
-        // This node's own entry waits until it is synced.
+      if (cursor.lsn > syncedLsn && (cursor.kind === RecordKind.counterEntry || cursor.lsn <= this.#heldLsn)) {
         cursor.stepBack();
         found = 'held';
         break;

@@ -9,13 +9,9 @@ import { WriteLoad } from './write-load.js';
 
 const INITIAL_CAPACITY = 256;
 
-/** The write has a new stamp, and an earlier attempt may be on enough replicas for the key's first round to adopt it. */
-const MAY_BE_ADOPTED = 1;
-/** Its stamp is above every version that a majority held when it answered an earlier attempt. */
-const ABOVE_MAJORITY = 2;
 /** This node has since coordinated a write to the key that needs fewer replicas. */
-const FOLLOWED_BY_WEAKER = 4;
-const PATIENT = 8;
+const FOLLOWED_BY_WEAKER = 1;
+const PATIENT = 2;
 
 /**
  * Writes waiting for their replicas, in LSN order: a ring buffer of parallel arrays, with no object per write. All
@@ -33,10 +29,6 @@ export class PendingWrites {
   #since: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #correlation: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
-  /** For each write, a bit mask of the replicas that refused it because they hold a newer version. */
-  #refusingReplicasMask: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  /** For each write, the highest Lamport counter among the newer versions for which replicas refused it. */
-  #supersedingCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #flags: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** For each write, the log segment of its record, which is read again if the write needs a newer Lamport stamp. */
   #recordSegment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
@@ -67,8 +59,6 @@ export class PendingWrites {
     this.#since[slot] = request.terms.since;
     this.#correlation[slot] = request.correlation;
     this.#opcode[slot] = request.opcode;
-    this.#refusingReplicasMask[slot] = 0;
-    this.#supersedingCounter[slot] = 0;
     this.#flags[slot] = request.isPatient ? PATIENT : 0;
     this.#recordSegment[slot] = record.segment;
     this.#recordOffset[slot] = record.offset;
@@ -110,9 +100,6 @@ export class PendingWrites {
   opcode(slot: number): number {
     return this.#opcode[slot];
   }
-  refused(slot: number): number {
-    return this.#refusingReplicasMask[slot];
-  }
   /** Where the reply to the write in this slot goes; undefined if the write was answered already. */
   target(slot: number): ReplyTarget | undefined {
     return this.#replyTarget[slot];
@@ -123,32 +110,8 @@ export class PendingWrites {
   offset(slot: number): number {
     return this.#recordOffset[slot];
   }
-  recordBytes(slot: number): number {
-    return this.#recordBytes[slot];
-  }
-
   hash(slot: number): number {
     return this.#keyHash[slot];
-  }
-  supersedingCounter(slot: number): number {
-    return this.#supersedingCounter[slot];
-  }
-  mayBeAdopted(slot: number): boolean {
-    return (this.#flags[slot] & MAY_BE_ADOPTED) !== 0;
-  }
-  /**
-   * Flags the write that was queued last: it is a retry, and the key's first Paxos round may still pick up an earlier
-   * attempt of it.
-   */
-  markNewestAsAdoptableByPaxos(): void {
-    this.#flags[this.slotAt(this.#size - 1)] |= MAY_BE_ADOPTED;
-  }
-  isAboveMajority(slot: number): boolean {
-    return (this.#flags[slot] & ABOVE_MAJORITY) !== 0;
-  }
-  /** Flags the write that was queued last: it is a retry of an attempt that a majority has answered. */
-  markNewestAsAboveMajority(): void {
-    this.#flags[this.slotAt(this.#size - 1)] |= ABOVE_MAJORITY;
   }
   isFollowedByWeaker(slot: number): boolean {
     return (this.#flags[slot] & FOLLOWED_BY_WEAKER) !== 0;
@@ -161,11 +124,6 @@ export class PendingWrites {
       if (this.isWriteTo(key, slot)) this.#flags[slot] |= FOLLOWED_BY_WEAKER;
     }
   }
-  /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
-  recordRefusal(slot: number, memberIndex: number, counter: number): void {
-    this.#refusingReplicasMask[slot] |= 1 << memberIndex;
-    if (counter > this.#supersedingCounter[slot]) this.#supersedingCounter[slot] = counter;
-  }
   /** The slots of the writes that are not answered, in order. Not hot. */
   unansweredSlots(): number[] {
     return Array.from({ length: this.#size }, (_, index) => this.slotAt(index)).filter(
@@ -173,7 +131,7 @@ export class PendingWrites {
     );
   }
 
-  /** Copies a pending write from a queue of the previous topology epoch, forgetting which replicas refused it. */
+  /** Copies a pending write from a queue of the previous topology epoch. */
   copyWriteFrom(queue: PendingWrites, slot: number): void {
     const target = queue.target(slot);
     const segment = queue.segment(slot);
@@ -187,7 +145,7 @@ export class PendingWrites {
     request.keyValue.hash = queue.hash(slot);
     const record = { segment, offset: queue.offset(slot), bytes: queue.#recordBytes[slot] };
     this.push(request, queue.lsn(slot), queue.counter(slot), record);
-    this.#flags[this.slotAt(this.#size - 1)] = queue.#flags[slot] & ~ABOVE_MAJORITY;
+    this.#flags[this.slotAt(this.#size - 1)] = queue.#flags[slot];
   }
 
   /** Marks the write in this slot as answered, and stops counting it for admission control. */
@@ -203,15 +161,25 @@ export class PendingWrites {
     this.#size--;
   }
 
-  /** The slot of the entry with this LSN, -1 when there is none. Binary search: LSNs ascend from the head. */
+  /** The slot of the entry with this LSN, -1 when there is none. */
   slotOfLsn(lsn: number): number {
+    return this.#search(this.#lsn, lsn);
+  }
+
+  /** The slot of the entry with this Lamport counter, -1 when there is none. */
+  slotOfCounter(counter: number): number {
+    return this.#search(this.#lamportCounter, counter);
+  }
+
+  /** Binary search: LSNs and counters ascend from the head. */
+  #search(numbers: Float64Array, wanted: number): number {
     let low = 0;
     let high = this.#size - 1;
     while (low <= high) {
       const middle = (low + high) >>> 1;
       const slot = this.slotAt(middle);
-      if (this.#lsn[slot] === lsn) return slot;
-      if (this.#lsn[slot] < lsn) low = middle + 1;
+      if (numbers[slot] === wanted) return slot;
+      if (numbers[slot] < wanted) low = middle + 1;
       else high = middle - 1;
     }
     return -1;
@@ -235,16 +203,6 @@ export class PendingWrites {
     return sameBytes(segment.view, offset + RECORD_HEADER_BYTES, view, keyStart, keyLength);
   }
 
-  /** LSN of the newest queued write to `key` that was logged after `lsn`; 0 if there is none. */
-  newestWriteLsnAfter(lsn: number, key: KeyValue): number {
-    for (let index = this.#size - 1; index >= 0; index--) {
-      const slot = this.slotAt(index);
-      if (this.#lsn[slot] <= lsn) return 0;
-      if (this.isWriteTo(key, slot)) return this.#lsn[slot];
-    }
-    return 0;
-  }
-
   #grow(): void {
     const size = this.#size;
     const capacity = (this.#ringIndexMask + 1) * 2;
@@ -263,8 +221,6 @@ export class PendingWrites {
     this.#keyHash = moved(this.#keyHash, new Uint32Array(capacity));
     this.#recordOffset = moved(this.#recordOffset, new Uint32Array(capacity));
     this.#recordBytes = moved(this.#recordBytes, new Uint32Array(capacity));
-    this.#supersedingCounter = moved(this.#supersedingCounter, new Float64Array(capacity));
-    this.#refusingReplicasMask = moved(this.#refusingReplicasMask, new Uint32Array(capacity));
     this.#flags = moved(this.#flags, new Uint8Array(capacity));
     const targets: (ReplyTarget | undefined)[] = new Array(capacity).fill(undefined);
     const segments: (Segment | undefined)[] = new Array(capacity).fill(undefined);

@@ -1,4 +1,5 @@
-import { FRAME_HEADER_BYTES, TraceAbout } from '@memdb/protocol';
+import { FRAME_HEADER_BYTES, frameFlags, TraceAbout } from '@memdb/protocol';
+import { VERSION_UNCONFIRMED } from '@memdb/protocol/internal';
 import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { Health } from '../cluster/health/health.js';
@@ -46,6 +47,8 @@ export class QuorumRead extends QuorumRequest {
   isRepairing = false;
   /** Bit mask of the replicas that durably hold the read's merged result. */
   holders = 0;
+  /** Bit mask of the holders that do not count yet, because the result is a write of their own which they may still withdraw. */
+  unconfirmed = 0;
   /** Bit mask of the replicas that were sent a read repair. */
   repairSentMask = 0;
   /**
@@ -67,8 +70,19 @@ export class QuorumRead extends QuorumRequest {
     return quorumOf(set, this.consistency);
   }
 
+  /** Bit mask of the holders that count towards the quorum. */
+  get confirmed(): number {
+    return this.holders & ~this.unconfirmed;
+  }
+
+  /** Counts the replica at index `at` as a holder of the result. */
+  confirm(at: number): void {
+    this.holders |= 1 << at;
+    this.unconfirmed &= ~(1 << at);
+  }
+
   override get done(): number {
-    return this.isRepairing ? this.holders : this.answered;
+    return this.isRepairing ? this.confirmed : this.answered;
   }
 
   override postpone(at: number): void {
@@ -80,6 +94,7 @@ export class QuorumRead extends QuorumRequest {
     super.clear();
     this.isRepairing = false;
     this.holders = 0;
+    this.unconfirmed = 0;
     this.repairSentMask = 0;
     this.awaitedLsn = 0;
     this.refusal = READ_UNAVAILABLE;
@@ -130,6 +145,11 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Called once the local log is durable up to the LSN that `read` was waiting for. */
   protected onLocalLogDurable(read: R): void {
     this.queryLocalReplica(read);
+  }
+
+  /** Called when a replica has a newer version than the result, and has not held that. */
+  protected onSuperseded(read: R): void {
+    this.start(read);
   }
 
   /** Called when a read was hedged: sent to further replicas because the first ones have not answered. */
@@ -220,6 +240,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const at = read.set.members.indexOf(link.number);
     if ((read.answered & (1 << at)) !== 0) return;
     read.target?.trace?.markStage(`node ${link.number}`);
+    if ((frameFlags(view, start) & VERSION_UNCONFIRMED) !== 0) read.unconfirmed |= 1 << at;
     this.merge(read, at, bytes, view, start + FRAME_HEADER_BYTES, end);
     this.advance(read);
   }
@@ -228,7 +249,11 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   onReadRepairAcknowledged(link: PeerLink, view: DataView, start: number, end: number): void {
     const read = this.matchReply(link, view, start, end);
     if (read?.isRepairing !== true) return;
-    read.holders |= 1 << read.set.members.indexOf(link.number);
+    if ((frameFlags(view, start) & VERSION_UNCONFIRMED) !== 0) {
+      this.onSuperseded(read);
+      return;
+    }
+    read.confirm(read.set.members.indexOf(link.number));
     read.target?.trace?.markStage(`written back to node ${link.number}`);
     this.advance(read);
   }
@@ -281,9 +306,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       this.onEnoughAnswers(read);
       read.isRepairing = true;
       read.target?.trace?.markStage('quorum');
-      if (!read.isQuorum(read.holders)) this.readRepair(read, read.answered);
+      if (!read.isQuorum(read.confirmed)) this.readRepair(read, read.answered);
     }
-    if (read.id === id && id !== 0 && read.isQuorum(read.holders)) this.finish(read);
+    if (read.id === id && id !== 0 && read.isQuorum(read.confirmed)) this.finish(read);
   }
 
   /** Sends the read's merged result to each replica in the bit mask `replicas` that lacks it. */
@@ -291,7 +316,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
       const bit = 1 << at;
-      if ((replicas & bit) === 0 || ((read.holders | read.repairSentMask) & bit) !== 0) continue;
+      if ((replicas & bit) === 0 || ((read.confirmed | read.repairSentMask) & bit) !== 0) continue;
       if (at === set.selfIndex) {
         read.repairSentMask |= bit;
         this.repairLocalReplica(read);

@@ -30,8 +30,8 @@ const REPLICAS_MAX = 16;
  * writes before it (docs/design/quorum.md#writes).
  *
  * Invariant: a write is acknowledged once as many replicas hold it durably as its consistency requires, and during a
- * reconfiguration as many of the next replicas too, or a concurrent write that has overwritten it. No acknowledgement
- * counts for another stamp, or in another epoch.
+ * reconfiguration as many of the next replicas too. No acknowledgement counts in another epoch. A write that a
+ * replica refuses must leave its lane before the next `release`.
  */
 export abstract class WriteQueues implements RequestsInFlight {
   readonly #options: WriteQueuesOptions;
@@ -58,20 +58,8 @@ export abstract class WriteQueues implements RequestsInFlight {
   protected abstract readonly timeout: ReplyError;
   protected abstract readonly timeouts: Counter;
 
-  /** Called when a write misses its quorum because replicas with a newer version refused it. False: it must wait. */
-  protected supersede(_queue: PendingWrites, _slot: number, _lane: number): boolean {
-    return true;
-  }
-
-  /** Called after the write with this LSN was acknowledged to its client. */
-  protected onAcknowledged(_lsn: number): void {}
-
   protected queueIndexOf(set: ReplicaSet, consistency: number): number {
     return set.index * QUEUED_CONSISTENCY_LEVELS + consistency - 1;
-  }
-
-  protected consistencyOfQueue(queue: PendingWrites): number {
-    return (this.queues.indexOf(queue) % QUEUED_CONSISTENCY_LEVELS) + 1;
   }
 
   protected replicaSetOfQueue(lane: number): ReplicaSet {
@@ -199,16 +187,8 @@ export abstract class WriteQueues implements RequestsInFlight {
       const slot = queue.headSlot;
       const target = queue.target(slot);
       if (target !== undefined) {
-        const lsn = queue.lsn(slot);
-        if (lsn > commitLsn) return;
-        // The commit point includes replicas that refused the write, so the others are counted one by one. Waiting for
-        // more of them would block all later writes, and they may be down.
-        if (queue.refused(slot) !== 0 && !isQuorum(set, this.#replicasHolding(set, lsn, queue.refused(slot)), quorum)) {
-          if (!this.supersede(queue, slot, lane)) return;
-        } else {
-          replies.stamp(target, queue.opcode(slot), 0, queue.correlation(slot), queue.counter(slot), self);
-          this.onAcknowledged(lsn);
-        }
+        if (queue.lsn(slot) > commitLsn) return;
+        replies.stamp(target, queue.opcode(slot), 0, queue.correlation(slot), queue.counter(slot), self);
       }
       queue.pop();
     }
@@ -237,18 +217,11 @@ export abstract class WriteQueues implements RequestsInFlight {
     return sorted[needed - 1];
   }
 
-  /** Bit mask of the replicas that have acknowledged the record with this LSN, and did not refuse it. */
-  #replicasHolding(set: ReplicaSet, lsn: number, refused: number): number {
-    let holders = 0;
-    for (let at = 0; at < set.members.length; at++) {
-      if ((refused & (1 << at)) === 0 && this.#acknowledgedLsnOf(set, at) >= lsn) holders |= 1 << at;
-    }
-    return holders;
-  }
-
-  /** Bit mask of the replicas that have acknowledged or refused the write in this slot. */
-  protected replicasThatAnswered(set: ReplicaSet, queue: PendingWrites, slot: number): number {
-    return this.#replicasHolding(set, queue.lsn(slot), 0) | queue.refused(slot);
+  /** Bit mask of the replicas that have durably stored or refused the record with this LSN. */
+  answeredBy(set: ReplicaSet, lsn: number): number {
+    let answered = 0;
+    for (let at = 0; at < set.members.length; at++) if (this.#acknowledgedLsnOf(set, at) >= lsn) answered |= 1 << at;
+    return answered;
   }
 
   #acknowledgedLsnOf({ members, selfIndex }: ReplicaSet, at: number): number {
@@ -262,10 +235,10 @@ export abstract class WriteQueues implements RequestsInFlight {
 
   /** Answers writes that have passed their deadline. Their outcome is unknown, because they may be stored somewhere. */
   protected expire(): void {
-    this.timeouts.value += this.#failWrites(this.isOverdue, this.timeout);
+    this.timeouts.value += this.#failWrites(this.#isOverdue, this.timeout);
   }
 
-  protected readonly isOverdue = (deadline: Deadline, hash: number): boolean =>
+  readonly #isOverdue = (deadline: Deadline, hash: number): boolean =>
     this.#options.deadlines.isOverdue(deadline, this.#options.sets.ofHash(hash));
 
   #failWrites(isDue: (deadline: Deadline, hash: number) => boolean, error: ReplyError): number {

@@ -53,12 +53,6 @@ export const PAST_STAMP_BOUND: ReplyError = refusal(
   'the logical time of the cluster has passed the bound of this write; try again',
 );
 
-export const SUPERSEDED_PAST_STAMP_BOUND: ReplyError = {
-  code: 'clock-ahead',
-  outcome: 'unknown',
-  message: 'a newer version superseded the write, above the highest stamp that it may get; read the key to find out',
-};
-
 export const TOO_MANY_JUMPS: ReplyError = refusal(
   'clock-ahead',
   'so many writes were repeated lately that this one must wait; memdb status says which node is unsteady',
@@ -68,7 +62,7 @@ export const REPEAT_MAY_BE_SECOND_EFFECT: ReplyError = {
   code: 'operation-forgotten',
   outcome: 'unknown',
   message:
-    'this serial key has changed while the answer to the write was lost, so it may have been applied: read the key, or write with consistency "serial"',
+    'this key has changed while the answer to the write was lost, so it may have been applied: read the key, or write with consistency "serial"',
 };
 
 export const REPLICAS_HANG: ReplyError = refusal(
@@ -83,7 +77,7 @@ export const WRITE_TIMEOUT: ReplyError = {
     'not enough replicas answered before the deadline; the write may have been applied: read the key to find out',
 };
 
-export const RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR: ReplyError = {
+export const SECOND_STAMP_FAILED: ReplyError = {
   code: 'unavailable',
   outcome: 'unknown',
   message: 'a newer version superseded the write and it could not be stamped again; read the key to find out',
@@ -96,11 +90,11 @@ export const OVERWRITTEN_BY_LATER_WRITE_ERROR: ReplyError = {
     'a newer version superseded the write, and a later write of this connection to the key, at a weaker consistency, stands above it; read the key to find out',
 };
 
-export const KEY_BECAME_SERIAL_ERROR: ReplyError = {
+export const WRITE_MAY_HAVE_BEEN_SEEN: ReplyError = {
   code: 'unavailable',
   outcome: 'unknown',
   message:
-    'the key became a serial one while a newer version superseded the write; it may have been applied: read the key to find out',
+    'another write to this key came at the same time, and a replica that may have this one is away or has restarted; it may have been applied: read the key to find out',
 };
 
 export const NODE_REMOVED: ReplyError = {

@@ -11,11 +11,14 @@ import {
   paddedRecordBytes,
   RECORD_HEADER_BYTES,
   RecordKind,
+  recordCounter,
   recordKeyLength,
   recordKindLength,
   recordLsnLow,
+  recordNode,
   recordSalt,
 } from '../model/record.js';
+import type { HeldStamps } from './index/held-stamps.js';
 import { type KeyDirectory, VersionVerdict } from './index/key-directory.js';
 import type { IncomingPaxosStates } from './index/serial-intake.js';
 import type { ActiveLog } from './log/active-log.js';
@@ -52,9 +55,16 @@ const PREFETCH_RECORDS_MAX = 64;
 /**
  * Called for each record of a peer that is refused, with its LSN at the sender (low 32 bits) and the timestamp that
  * supersedes it. `serial` is true if the reason is that the key has Paxos state here, even if only a promise. For a
- * refused Paxos proposal, `counter` is that of the promised ballot.
+ * refused Paxos proposal, `counter` is that of the promised ballot. `isUnsure` is true if this node may have held the refused
+ * version before.
  */
-export type RefusedRecordCallback = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
+export type RefusedRecordCallback = (
+  senderLsnLow: number,
+  counter: number,
+  node: number,
+  serial: boolean,
+  isUnsure: boolean,
+) => void;
 
 /**
  * Appends a peer's runs to the log. Records are verified in the receive buffer, and their checksums are only re-salted,
@@ -68,6 +78,7 @@ export class PeerRecordAppender {
   readonly #directory: KeyDirectory;
   readonly #log: ActiveLog;
   readonly #serial: IncomingPaxosStates;
+  readonly #heldStamps: HeldStamps;
   readonly #hashes: Float64Array = new Float64Array(PREFETCH_RECORDS_MAX);
   /** Size of the largest record in the batch that was last passed to `verify`. */
   largest = 0;
@@ -76,7 +87,8 @@ export class PeerRecordAppender {
   /** Whether the batch last passed to `verify` contains Paxos states. */
   hasSerialStates = false;
 
-  constructor(directory: KeyDirectory, log: ActiveLog, serial: IncomingPaxosStates) {
+  constructor(directory: KeyDirectory, log: ActiveLog, serial: IncomingPaxosStates, heldStamps: HeldStamps) {
+    this.#heldStamps = heldStamps;
     this.#serial = serial;
     this.#directory = directory;
     this.#log = log;
@@ -162,27 +174,34 @@ export class PeerRecordAppender {
     if (run.source !== 'stream') serial.mergePeerPaxosState(run, at, hash, run.source === 'transfer');
     else if (serial.isAcceptedOnFastPath(run.view, at, hash)) return true;
     else if (!serial.handleAccept(run, at, hash, run.wallMs)) {
-      onRefused(recordLsnLow(run.view, at), serial.promisedCounter, serial.promisedNode, true);
+      onRefused(recordLsnLow(run.view, at), serial.promisedCounter, serial.promisedNode, true, false);
     }
     return false;
   }
 
   /**
    * Compares a peer's plain (non-Paxos) version or counter entry with the local one. Returns true if the peer's is
-   * newer, so that the caller must append it. A superseded version is reported to `onRefused`.
+   * newer, so that the caller must append it. A superseded version is reported to `onRefused`, unless this node
+   * has held it: a read may have returned it then, so its coordinator must not write it again.
    */
   #comparePeerVersionWithLocal(run: RecordRun, at: number, hash: number, onRefused: RefusedRecordCallback): boolean {
     const directory = this.#directory;
     const { view } = run;
     const verdict = directory.compareWithIndexedVersion(view, at, hash);
-    if (verdict === VersionVerdict.newest) return true;
+    const isPlain = isVersion(kindOf(recordKindLength(view, at)));
+    if (verdict === VersionVerdict.newest) {
+      if (isPlain) this.#heldStamps.note(recordCounter(view, at), recordNode(view, at));
+      return true;
+    }
     directory.verifyComparedRecord();
     // A later state of a counter entry includes the earlier one, so nothing was refused.
-    if (verdict === VersionVerdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
+    if (verdict === VersionVerdict.duplicate || !isPlain) return false;
     const { heldCounter, heldNode, heldSerial } = directory;
     if (heldSerial && run.source === 'transfer') this.#serial.mergePeerPaxosState(run, at, hash, true);
     else {
-      onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial);
+      const history = this.#heldStamps.historyOf(recordCounter(view, at), recordNode(view, at));
+      if (history !== 'held')
+        onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial, history === 'unsure');
       if (heldSerial) this.#serial.onNonPaxosWriteRefused(run, at, hash, run.source === 'relay');
     }
     return false;

@@ -48,15 +48,15 @@ test('a retried write stays below a later, weaker one that the log no longer sho
   const session = new SimSession(cluster);
   const [first, second] = [session.to('n1'), session.to('n2')];
   world.run(world.nowMs + 2000);
-  for (const other of ['n1', 'n3']) world.cut('n2', other, { oneWay: true });
+  for (const other of ['n2', 'n3']) world.cut(other, 'n1', { oneWay: true });
   second.counter = 10_000;
-  second.set('key', 'of somebody else', LEVEL.one, () => {});
-  world.run(world.nowMs + 50);
+  second.set('key', 'of somebody else', LEVEL.quorum, () => {});
+  world.run(world.nowMs + 20);
   let outcome: string | undefined;
   first.set('key', 'earlier', LEVEL.all, ({ error }) => {
     outcome = error?.message ?? 'acknowledged';
   });
-  first.delete('key', LEVEL.quorum, () => {});
+  first.delete('key', LEVEL.one, () => {});
   world.run(world.nowMs + 50);
   // As after the purge of that deletion.
   const store = cluster.node('n1').store as Store;

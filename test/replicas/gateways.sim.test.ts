@@ -64,6 +64,8 @@ test('plain commands go to one member of another copyset, and keep their order w
   await stage.world.play(stage.world.nowMs + 50);
   stage.world.heal();
   t.deepEqual([await stage.call('n1', ['GET', key]), first, second].flat(), ['$1\r\n2\r\n', '+OK\r\n', '+OK\r\n']);
+  // Their repeats have made those two keys serial.
+  keys.splice(0, 2);
   t.deepEqual(await hopsOf('n1', 'SET', '3'), hops);
 });
 

@@ -20,7 +20,7 @@ import type { FoundRecord } from '../../storage/index/found-record.js';
 
 export const ListingStatus = { listed: 0, building: 1, 'no-room': 2 } as const;
 
-/** What the version of an entry is. `unsure` agrees with nothing: a promise, a state that is no vote, or one that is not synced. */
+/** What the version of an entry is. `unsure` agrees with nothing: a promise, a state that is no vote or is not synced, or a write that its coordinator may withdraw. */
 export const Standing = { plain: 0, firm: 1, opening: 2, unsure: 3 } as const;
 
 /** `live`: by the clock of the replica, which has thus skipped the rest of the name's folder. `carried`: the payload is the value. */
@@ -56,6 +56,7 @@ export interface EntryFacts {
   nameLength: number;
   isLive: boolean;
   isSynced: boolean;
+  isUnconfirmed: boolean;
   carriesValue: boolean;
 }
 
@@ -71,10 +72,11 @@ export function appendEntry(out: OutgoingBuffer, found: FoundRecord, facts: Entr
     (isCollection ? EntryFlag.collection : 0) |
     (isCarried ? EntryFlag.carried : 0);
   const isVote = head.isVote && head.acceptedCounter !== 0 && facts.isSynced;
-  const standing = !serial
-    ? Standing.plain
-    : !isVote
-      ? Standing.unsure
+  const isSure = serial ? isVote : !facts.isUnconfirmed;
+  const standing = !isSure
+    ? Standing.unsure
+    : !serial
+      ? Standing.plain
       : isFirm(head)
         ? Standing.firm
         : Standing.opening;

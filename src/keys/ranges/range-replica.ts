@@ -19,6 +19,7 @@ import { RecordKind } from '../../model/record.js';
 import type { Turn } from '../../ports/turn.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
+import type { OwnVersions } from '../own-versions.js';
 import {
   appendEntry,
   beginListing,
@@ -49,6 +50,7 @@ export interface RangeReplicaOptions {
   readonly sets: ReplicaSets;
   readonly turn: Turn;
   readonly hashSeed: number;
+  readonly replica: { readonly ownVersions: OwnVersions };
 }
 
 /** The replica's side of ranges: lists its records in order, and unlists the names that are known to be dead. */
@@ -58,7 +60,14 @@ export class RangeReplica {
   lsn = 0;
   visited = 0;
   readonly #options: RangeReplicaOptions;
-  readonly #facts: EntryFacts = { hash: 0, nameLength: 0, isLive: false, isSynced: false, carriesValue: false };
+  readonly #facts: EntryFacts = {
+    hash: 0,
+    nameLength: 0,
+    isLive: false,
+    isSynced: false,
+    isUnconfirmed: false,
+    carriesValue: false,
+  };
   #request!: ListingRequest;
   #liveNames = 0;
   #bytes = 0;
@@ -118,6 +127,8 @@ export class RangeReplica {
     facts.nameLength = length;
     facts.isLive = isLive;
     facts.isSynced = store.durability === 'sync' || found.lsn <= store.syncedLsn;
+    facts.isUnconfirmed =
+      !found.serial && this.#options.replica.ownVersions.isUnconfirmed(found.counter, found.node, facts.hash);
     appendEntry(this.out, found, facts);
     if (!isLive) return true;
     this.#liveNames++;

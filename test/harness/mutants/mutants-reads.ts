@@ -17,7 +17,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'write-back-skipped',
     why: 'A quorum read returns a version that only one replica may hold.',
     file: READS,
-    find: 'id !== 0 && read.isQuorum(read.holders))',
+    find: 'id !== 0 && read.isQuorum(read.confirmed))',
     replace: 'id !== 0)',
   },
   {

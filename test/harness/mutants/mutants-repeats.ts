@@ -25,7 +25,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     why: 'A write that replicas have refused is stamped again above its bound.',
     workload: 'late-copies',
     file: 'dist/src/keys/writes.js',
-    find: 'lamport.isBelow(request.terms.bound, superseding)',
+    find: 'lamport.isBelow(terms.bound, store.found.counter)',
     replace: 'true',
   },
   {

@@ -90,8 +90,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A write that is stamped again loses its expiry.',
     workload: 'expiry',
     file: 'dist/src/keys/writes.js',
-    find: 'bytes, valueStart, valueLength, expiresAtMs); this.#streamToReplicas(set, lsn); queue.push',
-    replace: 'bytes, valueStart, valueLength, 0); this.#streamToReplicas(set, lsn); queue.push',
+    find: 'bytes, valueStart, valueLength, expiresAtMs); store.heldStamps.note(counter, self); // After',
+    replace: 'bytes, valueStart, valueLength, 0); store.heldStamps.note(counter, self); // After',
   },
   {
     name: 'written-back-without-deadline',

@@ -1,6 +1,7 @@
 import type { Mutant } from './mutants.js';
 
 const COORDINATOR = 'dist/src/keys/writes.js';
+const CONTESTED = 'dist/src/keys/contested-writes.js';
 const QUEUES = 'dist/src/replicas/write-queues.js';
 const STREAM = 'dist/src/replicas/outgoing-stream.js';
 const INBOUND = 'dist/src/replicas/incoming-stream.js';
@@ -32,17 +33,17 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'counts-across-stamps',
     why: 'A replica that refused a write counts as storing it once it acknowledges a later LSN.',
-    file: QUEUES,
-    find: '!isQuorum(set, this.#replicasHolding(set, lsn, queue.refused(slot)), quorum)',
-    replace: 'false',
+    file: CONTESTED,
+    find: 'write.lsn) & ~write.refusers(set);',
+    replace: 'write.lsn);',
   },
   {
     name: 'superseded-counts-as-stored',
     why: 'A replica that answers "superseded" to a write counts as one that stored it.',
     test: 'test/keys/writes.superseded.sim.test.ts',
     file: COORDINATOR,
-    find: 'queue.recordRefusal(slot, at, counter);',
-    replace: '',
+    find: 'this.#contested.onRefused(write, member, refusal);',
+    replace: ';',
   },
   {
     name: 'commit-point-one-too-far',
@@ -75,9 +76,10 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restamp-keeps-order-no-more',
     why: 'A write that is stamped again overtakes a later one to the same key that waits behind it.',
-    file: COORDINATOR,
-    find: 'if (later !== 0) {',
-    replace: 'if (false) {',
+    file: CONTESTED,
+    find: 'const at = writes.findLastIndex(',
+    replace: 'const at = writes.findIndex(',
+    also: [{ file: CONTESTED, find: 'if (isFollowed || ', replace: 'if (' }],
   },
   {
     name: 'deadline-ignored',
@@ -142,7 +144,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     why: 'A replica acknowledges a run of records without reporting the one that it refused.',
     workload: 'serial',
     file: INBOUND,
-    find: 'this.#refusals.push({ lsn, counter, node, serial });',
+    find: 'this.#refusals.push({ lsn, counter, node, flags: (serial ? REFUSED_SERIAL : 0) | doubt });',
     replace: '',
   },
   {

@@ -23,6 +23,7 @@ import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MESSAGE_MUTANTS } from './mutants-messages.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
 import { OBSOLETE_REQUEST_MUTANTS } from './mutants-obsolete-requests.js';
+import { ONCE_MUTANTS } from './mutants-once.js';
 import { OPENING_MUTANTS } from './mutants-openings.js';
 import { PROMOTION_MUTANTS } from './mutants-promotions.js';
 import { PURGE_MUTANTS } from './mutants-purges.js';
@@ -88,6 +89,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...EPOCH_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...SERIAL_MUTANTS,
+  ...ONCE_MUTANTS,
   ...OPENING_MUTANTS,
   ...PURGE_MUTANTS,
   ...OBSOLETE_REQUEST_MUTANTS,

@@ -69,9 +69,9 @@ export class OwedWatch {
     };
     const { writes } = replication;
     const onRefused = writes.onRefused.bind(writes);
-    writes.onRefused = (replica, lsn, held, isSerial) => {
-      if (isSerial) this.#refused.add(`${number} ${replica} ${lsn}`);
-      onRefused(replica, lsn, held, isSerial);
+    writes.onRefused = (replica, lsn, refusal) => {
+      if (refusal.isSerial) this.#refused.add(`${number} ${replica} ${lsn}`);
+      onRefused(replica, lsn, refusal);
     };
   }
 

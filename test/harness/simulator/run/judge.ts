@@ -1,3 +1,4 @@
+import { capabilitiesOf } from '@memdb/protocol';
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { isEventKey } from '../actors/client/recipes.js';
 import { isTenantKey } from '../actors/client/tenants.js';
@@ -6,6 +7,7 @@ import { isFillerKey } from '../actors/tenancy.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
 import { checkNameTrees } from '../checks/check-name-trees.js';
+import { checkOnce } from '../checks/check-once.js';
 import { checkRegular } from '../checks/check-regular.js';
 import { checkScans } from '../checks/check-scans.js';
 import { checkSerialStates, serialIsConverged } from '../checks/check-serial-states.js';
@@ -200,6 +202,7 @@ export class Judge {
     checkSerial(this.#stage.load.serial, cluster, clocks, broken);
     if (this.#stage.forgets) return;
     checkRegular(history, { soonMs: clocks.soonMs, evicts }, broken);
+    if (capabilitiesOf(this.#stage.formats.first).writesOnce) checkOnce(history, evicts, broken);
     checkExpiry(history, clocks, broken);
     checkScans(history, isSerial, evicts, broken);
     const lasting = this.#stage.lasting && this.#stage.mover?.hasRemovedDead !== true;
