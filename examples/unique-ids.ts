@@ -5,9 +5,9 @@
  *     const orders = new UniqueIds(db, 'ids:order', 1000n);
  *     const id = await orders.next();                          // 1n, 2n, … with gaps, never the same twice
  *
- * A serial add counts exactly once and answers with the new value, so two adds are never told the same end of a range.
+ * An add counts exactly once and answers with the new value, so two adds are never told the same end of a range.
  * A range whose add ended with an error, or that its process did not use up, is left out: ids are unique and grow within
- * one process, but have gaps, and those of different processes are in no order. No program may add to the counter plainly.
+ * one process, but have gaps, and those of different processes are in no order. No program may add to the counter at consistency `one`.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Client, MemDbError } from '@memdb/client';
@@ -44,7 +44,7 @@ export class UniqueIds {
   async #take(): Promise<void> {
     for (;;) {
       try {
-        const last = await this.#db.counter(this.#name).add(this.#size, { consistency: 'serial' });
+        const last = await this.#db.counter(this.#name).add(this.#size);
         this.#next = last - this.#size + 1n;
         this.#end = last + 1n;
         return;

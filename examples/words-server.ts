@@ -1,5 +1,5 @@
 /**
- * A small web service in front of MemDB: it counts the words of all texts that it is given, in distributed counters. Run as many
+ * A small web service in front of MemDB: it counts the words of all texts that it is given, in counters. Run as many
  * of it as you like; they count together.
  *
  *     npm start                                          # in one terminal
@@ -43,10 +43,7 @@ async function register(request: IncomingMessage): Promise<object> {
   const words = wordsOf(readText(await bodyOf(request)));
   const counts = new Map<string, bigint>();
   for (const word of words) counts.set(word, (counts.get(word) ?? 0n) + 1n);
-  // At quorum, so that the next request for these words counts them.
-  const adds = await Promise.allSettled(
-    [...counts].map(([word, count]) => db.counter(`words:${word}`).add(count, { consistency: 'quorum' })),
-  );
+  const adds = await Promise.allSettled([...counts].map(([word, count]) => db.counter(`words:${word}`).add(count)));
   const errors = adds.flatMap((add) => (add.status === 'rejected' ? [add.reason as MemDbError] : []));
   const [error] = errors;
   if (error === undefined) return { words: words.length };

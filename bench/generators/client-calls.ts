@@ -28,8 +28,11 @@ function ofStructures(call: (structures: Structures, key: string) => Promise<unk
 
 /** The loads that etcd does not run. */
 export const STRUCTURE_CALLS: Readonly<Record<string, CallsOf>> = {
-  add: ofStructures((db, key) => db.add(key, 'quorum')),
-  'serial-add': ofStructures((db, key) => db.add(key, 'serial')),
+  add: ofStructures((db, key) => db.add(key)),
+  'counter-get': (db, keys) => ({
+    store: ofStructures((structures, key) => structures.add(key))(db, keys).call,
+    call: ofStructures((structures, key) => structures.readCounter(key))(db, keys).call,
+  }),
   'try-add': ofStructures((db, key) => db.tryAdd(key)),
   change: ofStructures((db, key) => db.increment(key)),
   hash: ofStructures((db, key) => db.setField(key, FIELDS[Math.floor(Math.random() * FIELDS.length)], VALUE)),

@@ -18,7 +18,9 @@ export interface ClientLibrary {
 
 /** What MemDB's client and Redis offer beyond values. */
 export interface Structures {
-  add(key: string, consistency: 'quorum' | 'serial'): Promise<unknown>;
+  /** Adds to a counter, without options. */
+  add(key: string): Promise<unknown>;
+  readCounter(key: string): Promise<unknown>;
   /** Takes a place in a sliding window of a minute. Valkey only counts. */
   tryAdd(key: string): Promise<unknown>;
   /** Increments the number in a value. */
@@ -49,7 +51,8 @@ async function openMemdb(url: string, checkout: string | undefined): Promise<Cli
   );
   const db = await connect(url, { timeoutMs: TIMEOUT_MS, connectTimeoutMs: TIMEOUT_MS });
   const structures: Structures = {
-    add: (key, consistency) => db.counter(key).add(1n, { consistency }),
+    add: (key) => db.counter(key).add(1n),
+    readCounter: (key) => db.counter(key).get(),
     tryAdd: async (key) =>
       assert.ok((await db.counter(key, { ttlMs: WINDOW_MS }).tryAdd(1n, { max: TRIES_MAX })).added),
     increment: (key) => db.change(key, { then: { add: 1n } }),
@@ -87,6 +90,7 @@ async function openValkey(url: string): Promise<ClientLibrary> {
       (await write('set', key, value, ...(expected === undefined ? ['NX'] : ['IFEQ', expected]))) === 'OK',
     structures: {
       add: increment,
+      readCounter: (key) => redis.get(key),
       tryAdd: increment,
       increment,
       setField: (key, field, value) => write('hset', key, field, value),

@@ -9,11 +9,11 @@ const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
 const example = join(repository, 'examples/word-count.ts');
 const text = join(repository, 'docs/reference/counters.md');
 
-test('concurrent word counts stay within their expected bounds while nodes are killed', async (t) => {
+test('concurrent word counts are exact while nodes are killed', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const add = await runMemDb(t, ['counter', 'add', 'visits', '41'], { directory });
-  t.is(add.code, 0, add.stderr);
+  t.is(add.stdout.toString(), '41\n', add.stderr);
   t.is((await runMemDb(t, ['counter', 'add', 'visits'], { directory })).code, 0);
   t.is((await runMemDb(t, ['counter', 'subtract', 'visits', '50'], { directory })).code, 0);
   const value = await runMemDb(t, ['counter', 'get', 'visits', '--json'], { directory });
@@ -25,17 +25,12 @@ test('concurrent word counts stay within their expected bounds while nodes are k
   t.is(next.stdout.toString(), '2\n');
 
   const files = [text, join(repository, 'docs/reference/serial.md')];
-  const count = await new Program(t, tsx, [example, ...files, '--serial', '--json'], { directory }).ended;
+  const count = await new Program(t, tsx, [example, ...files, '--json'], { directory }).ended;
   t.is(count.code, 0, count.stderr);
   const report = JSON.parse(count.stdout.toString());
   t.log(report);
   t.is(report.killed.length, 2);
-  t.is(report.outOfBounds, 0);
-  t.is(report.exact + report.withinBounds, report.distinct);
-  t.is(report.acknowledged + report.unknown, report.words);
-  t.is(report.serial.different, 0);
-  t.is(report.serial.exact, report.distinct);
-  t.is(report.serial.adds, report.words);
+  t.deepEqual([report.exact, report.different], [report.distinct, 0]);
   t.true(report.words > readFileSync(text, 'utf8').length / 20);
   // The nodes that the example restarted keep running until the cluster stops.
   const pidsOf = (): number[] => dev.cluster().nodes.flatMap(({ pid }) => (pid === null ? [] : [pid]));
