@@ -1,5 +1,6 @@
 import { checkRegister, type RegisterOperation } from '../simulator/checks/check-register.js';
 import type { RegisterInput, RegisterOutput } from '../simulator/checks/register-model.js';
+import { checkCounter, isOfCounter } from './history-counters.js';
 import { encodeHistory, type HistoryLine } from './history-line.js';
 
 /** Checks a history for linearizability. Returns one message for each key that violates it. */
@@ -11,7 +12,7 @@ export function checkLines(lines: readonly HistoryLine[]): string[] {
     const counted = ofKey.filter(
       ({ outcome, operation }) => outcome === 'ok' || (outcome === 'unknown' && operation !== 'get'),
     );
-    const verdict = checkRegister(counted.map(operationOf));
+    const verdict = isOfCounter(ofKey[0]) ? checkCounter(ofKey) : checkRegister(counted.map(operationOf));
     return verdict === 'linearizable' ? [] : [`the history of ${key} is ${verdict}:\n${encodeHistory(ofKey)}`];
   });
 }
@@ -33,7 +34,7 @@ function inputOf({ operation, arguments: given }: HistoryLine): RegisterInput {
       return { kind: 'set', value: given.value };
     case 'delete':
       return { kind: 'set', value: undefined };
-    case 'cas':
+    default:
       return { kind: 'cas', expected: given.expected ?? undefined, next: given.next ?? undefined };
   }
 }

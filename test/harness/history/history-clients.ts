@@ -1,5 +1,6 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { seededRandom } from '../support/seed.js';
+import { HistoryCounters } from './history-counters.js';
 import type { HistoryLine } from './history-line.js';
 
 const random = seededRandom('history clients');
@@ -13,6 +14,8 @@ const REUSED_AFTER_MS = 35_000;
 const REFUSED_PAUSE_MS = 20;
 /** Share of the unknown outcomes that are settled with `resolve`. The others stay unknown. */
 const RESOLVED_SHARE = 0.5;
+/** Share of the operations that go to a counter. */
+const COUNTER_SHARE = 0.25;
 
 type HistoryRequest = Pick<HistoryLine, 'operation' | 'arguments'>;
 
@@ -27,6 +30,7 @@ export class HistoryClients {
   /** Retired keys that wait for reuse, oldest first, and keys that are being reused. */
   readonly #resting: { readonly key: string; readonly sinceMs: number }[] = [];
   readonly #reused: Set<string> = new Set();
+  readonly #counters: HistoryCounters = new HistoryCounters();
   readonly #done: Promise<unknown>;
   #processes: number;
   #names = 0;
@@ -60,6 +64,12 @@ export class HistoryClients {
   async #run(client: Client, first: number): Promise<void> {
     let process = first;
     while (!this.#isStopping) {
+      if (random.chance(COUNTER_SHARE)) {
+        const line = await this.#counters.run(client, process, () => this.#now());
+        this.lines.push(line);
+        if (line.outcome === 'unknown') process = this.#processes++;
+        continue;
+      }
       const key = this.#pickKey();
       const count = this.#counts.get(key);
       if (count === 1 && this.#reused.has(key)) await this.#countIfPurged(client, key);
@@ -151,7 +161,7 @@ export class HistoryClients {
         await client.delete(key, { consistency: 'serial' });
         this.#seen.set(key, null);
         return null;
-      case 'cas': {
+      default: {
         const expected = given.expected ?? undefined;
         const next = given.next ?? undefined;
         const { applied, actual = null } = await client.compareAndSet(key, { expected, next });

@@ -1,13 +1,31 @@
+const OPERATIONS = [
+  'get',
+  'set',
+  'delete',
+  'cas',
+  'counter.get',
+  'counter.add',
+  'counter.tryAdd',
+  'counter.delete',
+] as const;
+
 /** One operation of a history: one line of the history file (docs/design/testing.md). */
 export interface HistoryLine {
   /** A sequential client. It runs no further operation after one of unknown outcome. */
   readonly process: number;
-  readonly operation: 'get' | 'set' | 'delete' | 'cas';
+  readonly operation: (typeof OPERATIONS)[number];
   readonly key: string;
-  readonly arguments: { readonly value?: string; readonly expected?: string | null; readonly next?: string | null };
+  readonly arguments: {
+    readonly value?: string;
+    readonly expected?: string | null;
+    readonly next?: string | null;
+    readonly amount?: number;
+    readonly max?: number;
+  };
   /** Null if there is no result or it is unknown. In its fields, null means that the key has no value. */
   readonly result: {
     readonly value?: string | null;
+    readonly sum?: number;
     readonly applied?: boolean;
     readonly actual?: string | null;
   } | null;
@@ -40,7 +58,7 @@ function isHistoryLine(parsed: unknown): parsed is HistoryLine {
   const line = parsed as Record<string, unknown>;
   return (
     typeof line.process === 'number' &&
-    ['get', 'set', 'delete', 'cas'].includes(String(line.operation)) &&
+    OPERATIONS.some((operation) => operation === line.operation) &&
     typeof line.key === 'string' &&
     typeof line.arguments === 'object' &&
     ['ok', 'not-applied', 'unknown'].includes(String(line.outcome)) &&

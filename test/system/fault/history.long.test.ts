@@ -15,6 +15,20 @@ test('serial operations of 8 clients on 5 processes are linearizable under kills
   t.log(`${lines.length} operations, faults: ${JSON.stringify(faults)}`);
 });
 
+test('the linearizability checker rejects a lost add, and a limit that is passed', (t) => {
+  const line = (start: number, rest: Pick<HistoryLine, 'operation' | 'arguments' | 'result'>): HistoryLine => {
+    return { process: 0, key: 'c', outcome: 'ok', start, end: start + 1, ...rest };
+  };
+  const add = line(1, { operation: 'counter.add', arguments: { amount: 5 }, result: { sum: 5 } });
+  const get = (sum: number) => line(3, { operation: 'counter.get', arguments: {}, result: { sum } });
+  const tryAdd = (applied: boolean) =>
+    line(3, { operation: 'counter.tryAdd', arguments: { amount: 1, max: 5 }, result: { applied } });
+  t.deepEqual(
+    [get(5), get(0), tryAdd(false), tryAdd(true)].map((next) => checkLines([add, next]).length),
+    [0, 1, 0, 1],
+  );
+});
+
 test('the linearizability checker rejects a lost write and an impossible compare-and-set', (t) => {
   const line = (start: number, rest: Pick<HistoryLine, 'operation' | 'arguments' | 'result'>): HistoryLine => {
     return { process: 0, key: 'k', outcome: 'ok', start, end: start + 1, ...rest };
