@@ -3,6 +3,7 @@ import type { ClusterLink } from './cluster/cluster-link.js';
 import type { KeyLinks } from './cluster/key-links.js';
 import type { Readiness } from './cluster/readiness.js';
 import type { Watcher } from './cluster/watcher.js';
+import type { KeyedAdds } from './data/keyed-adds.js';
 import type { AuditLog } from './events/audit-log.js';
 import type { EventLog } from './events/event-log.js';
 import type { ManagerOptions } from './options.js';
@@ -26,6 +27,7 @@ export interface ManagerContext {
   readonly events: EventLog;
   readonly audit: AuditLog;
   readonly idempotent: IdempotentAnswers;
+  readonly keyedAdds: KeyedAdds;
 }
 
 /** The cluster connection that may do everything with data: the data connection if it has an access key, else admin. */

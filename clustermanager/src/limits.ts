@@ -53,8 +53,8 @@ export const JSON_COMMAND_ITEMS_MAX = 100_000;
 export const COMMAND_ARGUMENT_BYTES = 2000;
 /** A request may have this many Redis command arguments before it must reserve memory for further ones. */
 export const UNRESERVED_ARGUMENTS_MAX: number = 10 * BATCH_OPERATIONS_MAX;
-/** How many responses to add (increment) requests are cached for idempotent retries, at 500 bytes each. */
-export const CACHED_ADD_RESPONSES_MAX = 100_000;
+/** The adds with an idempotency key that a manager takes from one sender. Each leaves 400 bytes in the cluster for ten minutes. */
+export const KEYED_ADDS_PER_MINUTE_MAX = 60_000;
 /** An increment with an idempotency key is retried this long, so that its outcome is rarely unknown. */
 export const ADD_TIMEOUT_MS = 25_000;
 

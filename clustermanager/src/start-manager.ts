@@ -9,7 +9,9 @@ import { isServing } from './cluster/health.js';
 import { KeyLinks, unrestricted } from './cluster/key-links.js';
 import { Readiness } from './cluster/readiness.js';
 import { Watcher } from './cluster/watcher.js';
+import { dataLink } from './context.js';
 import { type DataContext, dataContextOf } from './data/data-context.js';
+import { KeyedAdds } from './data/keyed-adds.js';
 import { AuditLog } from './events/audit-log.js';
 import { EventLog } from './events/event-log.js';
 import { logUnexpectedErrors, reportUnexpected } from './events/unexpected-errors.js';
@@ -88,6 +90,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
     stopping: stop.signal,
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => world.monotonicMs()),
+    keyedAdds: new KeyedAdds(() => dataLink({ data, link }).open, world),
   };
   const feed = new LiveFeed(context);
   const dataContext = dataContextOf(context);

@@ -16,7 +16,7 @@ import { storedDatabaseRoot } from '../collections/stored-database.js';
 import { runSlice, type Sliced } from '../collections/work.js';
 import type { WorkingSet } from '../collections/working-set.js';
 import { DATABASE_PREFIX_BYTES, databaseAt, databaseKeyPrefix, isAtomicDatabase } from '../model/database-prefix.js';
-import { isLibrariesKey } from '../model/libraries-key.js';
+import { isHiddenKey } from '../model/libraries-key.js';
 import { contentsOffset, latin1Of, readSummary } from '../model/page.js';
 import { namespaceOf, RecordKind, recordBytes } from '../model/record.js';
 import { collectionRootOffset } from '../model/serial-record.js';
@@ -74,7 +74,7 @@ function readPartition(request: UsageRequest, store: Store, nowMs: number): Usag
     const { bytes, view, keyStart, keyLength, expiresAtMs } = record;
     const isKey = namespaceOf(segment.kindAt(offset)) === Namespace.key;
     const database = isKey ? databaseAt(view, keyStart, keyLength) : 0;
-    if (database !== (request.database ?? database) || isLibrariesKey(bytes, keyStart, keyLength)) return;
+    if (database !== (request.database ?? database) || isHiddenKey(bytes, keyStart, keyLength)) return;
     const root = collectionRootOffset(view, offset);
     // A flipped bit could lead the read of a collection's summary anywhere.
     if (root !== 0) record.verify();

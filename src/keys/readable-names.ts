@@ -1,10 +1,10 @@
 import { Namespace } from '@memdb/protocol';
-import { isLibrariesKey } from '../model/libraries-key.js';
+import { isHiddenKey } from '../model/libraries-key.js';
 import type { ReplyTarget } from '../requests/replies.js';
 
 /** Whether a scan or a watch may show this key or counter to the connection that it answers. */
 export function mayShow(target: ReplyTarget | undefined, namespace: number, name: Uint8Array): boolean {
-  if (namespace === Namespace.key && isLibrariesKey(name)) return false;
+  if (namespace === Namespace.key && isHiddenKey(name)) return false;
   const rights = target?.rights;
   if (rights === undefined) return true;
   return namespace === Namespace.key ? rights.allowsKey('read', name) : rights.allowsCounter('read', name);

@@ -1,3 +1,5 @@
+import { IDEMPOTENCY_RECORD_PREFIX } from '@memdb/protocol';
+
 /**
  * The stored key that holds all libraries of functions (docs/design/commands.md#functions), with one character for each
  * byte. No scan, watch or count shows it, and it is never evicted.
@@ -6,10 +8,24 @@ export const LIBRARIES_KEY = '\xffdb\x00functions';
 
 /** Hot path. */
 export function isLibrariesKey(bytes: Uint8Array | DataView, start = 0, length: number = bytes.byteLength): boolean {
-  if (length !== LIBRARIES_KEY.length) return false;
-  for (let at = 0; at < length; at++) {
+  return length === LIBRARIES_KEY.length && beginsWith(bytes, start, LIBRARIES_KEY);
+}
+
+/** Whether a stored key is that of the libraries, or a manager's record of an idempotency key. No scan, watch or count shows those. Hot path. */
+export function isHiddenKey(bytes: Uint8Array | DataView, start = 0, length: number = bytes.byteLength): boolean {
+  if (isLibrariesKey(bytes, start, length)) return true;
+  return length > IDEMPOTENCY_RECORD_PREFIX.length && beginsWith(bytes, start, IDEMPOTENCY_RECORD_PREFIX);
+}
+
+/** Like `isHiddenKey`, for a name with one character for each byte. */
+export function isHiddenName(name: string): boolean {
+  return name === LIBRARIES_KEY || name.startsWith(IDEMPOTENCY_RECORD_PREFIX);
+}
+
+function beginsWith(bytes: Uint8Array | DataView, start: number, prefix: string): boolean {
+  for (let at = 0; at < prefix.length; at++) {
     const byte = bytes instanceof DataView ? bytes.getUint8(start + at) : bytes[start + at];
-    if (byte !== LIBRARIES_KEY.charCodeAt(at)) return false;
+    if (byte !== prefix.charCodeAt(at)) return false;
   }
   return true;
 }

@@ -9,7 +9,7 @@ import {
 } from './database-prefix.js';
 import { DatabaseRange } from './database-range.js';
 import { ownerOfApplicationKey } from './key-owner.js';
-import { isLibrariesKey } from './libraries-key.js';
+import { isHiddenKey, isLibrariesKey } from './libraries-key.js';
 import { PrefixList } from './prefix-list.js';
 
 /** The right to write includes the right to read. */
@@ -123,7 +123,8 @@ export class Rights {
    * libraries, to call them. Hot path.
    */
   allowsKey(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
-    if (isLibrariesKey(bytes, start, length)) return access === 'read' ? !this.isViewer : this.allowsAll('write');
+    if (isHiddenKey(bytes, start, length))
+      return access === 'read' && isLibrariesKey(bytes, start, length) ? !this.isViewer : this.allowsAll('write');
     const database = databaseOfBytes(bytes, start, length);
     if (!this.#mayFlush && access === 'write' && isAtomicDatabase(database)) return false;
     if (database === 0) return this.allowsCounter(access, bytes, start, length);

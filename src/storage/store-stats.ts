@@ -21,7 +21,7 @@ export function storeStats(
   }
   const activeFileBytes = active.file === undefined ? 0 : active.fileBytes;
   return {
-    keys: directory.keys - directory.census.libraryKeys,
+    keys: directory.keys - directory.census.hiddenKeys,
     tombstones: directory.tombstones,
     entries: directory.entries,
     registers: directory.registers,

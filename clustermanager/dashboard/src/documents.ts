@@ -17,7 +17,6 @@ import type {
   prefixStepSchema,
 } from '@memdb/clustermanager/parts/requests/key-browser-schemas.js';
 import type {
-  addedSchema,
   casResultSchema,
   clusterSchema,
   conflictsSchema,
@@ -44,7 +43,6 @@ export type ClusterEvent = (typeof eventSchema)['_output'];
 export type Explanation = (typeof explanationSchema)['_output'];
 export type Conflicts = (typeof conflictsSchema)['_output'];
 export type Comparison = (typeof casResultSchema)['_output'];
-export type Added = (typeof addedSchema)['_output'];
 export type CounterDocument = (typeof counterSchema)['_output'];
 export type Activity = (typeof activitySchema)['_output'];
 export type Connections = (typeof connectionsSchema)['_output'];

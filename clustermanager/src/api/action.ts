@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
+import type { OperationOptions } from '@memdb/client';
 import type { Context } from 'hono';
 import type { ManagerContext } from '../context.js';
+import type { KeyedAdds, SendAdd } from '../data/keyed-adds.js';
 import type { LogFields } from '../options.js';
-import type { Answer, IdempotentAnswers } from '../requests/idempotency.js';
+import type { Answer } from '../requests/idempotency.js';
 import { failureAnswer, senderOf } from '../requests/idempotency.js';
 import { problemOf } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
@@ -15,7 +17,9 @@ export interface Action {
   readonly node?: number;
   readonly fields?: LogFields;
   /** Performs the action and returns the body of the response. */
-  act(): Promise<unknown>;
+  act(options: OperationOptions): Promise<unknown>;
+  /** Whether it is an add, which passes `options` on. Its idempotency key holds at every manager. */
+  readonly isAdd?: boolean;
 }
 
 /**
@@ -24,14 +28,14 @@ export interface Action {
  */
 export async function runAction(
   context: Context<ApiEnvironment>,
-  { audit, idempotent }: ManagerContext,
+  { audit, idempotent, keyedAdds }: ManagerContext,
   given: Action | (() => Action),
 ): Promise<Response> {
   const actor = context.get('actor');
-  const run = async (): Promise<Answer> => {
+  const run = async (options: OperationOptions = {}): Promise<Answer> => {
     const { name, node, fields, act } = typeof given === 'function' ? given() : given;
     try {
-      const body = JSON.stringify(await act());
+      const body = JSON.stringify(await act(options));
       audit.note(actor, name, 'done', fields, node);
       return { status: 200, contentType: 'application/json', body, mayRetry: false };
     } catch (error) {
@@ -40,25 +44,33 @@ export async function runAction(
       return failureAnswer(failed);
     }
   };
-  return respondIdempotently(context, idempotent, run);
+  if (typeof given !== 'function' && given.isAdd === true) return respondToAdd(context, keyedAdds, run);
+  const key = context.req.header('Idempotency-Key');
+  if (key === undefined) return respond(context, await run());
+  const sender = senderOf(context.get('principal'));
+  return respond(context, await idempotent.answer(sender, key, await requestFingerprint(context.req), run));
 }
 
-/** Responds with the result of `run`, or with the stored result if the `Idempotency-Key` was seen before. */
-export async function respondIdempotently(
+/** Responds with the result of `send`, or with the stored result if any manager has seen the `Idempotency-Key` before. */
+export async function respondToAdd(
   context: Context<ApiEnvironment>,
-  idempotent: IdempotentAnswers,
-  run: () => Promise<Answer>,
+  keyedAdds: KeyedAdds,
+  send: SendAdd,
 ): Promise<Response> {
   const key = context.req.header('Idempotency-Key');
-  const answer = await (key === undefined
-    ? run()
-    : idempotent.answer(senderOf(context.get('principal')), key, await requestFingerprint(context.req), run));
-  return context.body(answer.body, answer.status as 200, { 'Content-Type': answer.contentType, ...answer.headers });
+  if (key === undefined) return respond(context, await send({}));
+  const add = { sender: senderOf(context.get('principal')), key, request: await requestFingerprint(context.req) };
+  return respond(context, await keyedAdds.answer(add, send));
 }
 
-/** Hashes a request's method, URL and body, so that a retry can be recognized without storing long or secret data. */
+function respond(context: Context<ApiEnvironment>, { body, status, contentType, headers }: Answer): Response {
+  return context.body(body, status as 200, { 'Content-Type': contentType, ...headers });
+}
+
+/** Hashes a request's method, path, query and body, so that a retry can be recognized without storing long or secret data. */
 async function requestFingerprint(request: Context<ApiEnvironment>['req']): Promise<string> {
-  const text = `${request.method} ${request.url}\n${await request.text()}`;
+  const { pathname, search } = new URL(request.url);
+  const text = `${request.method} ${pathname}${search}\n${await request.text()}`;
   return createHash('sha256').update(text).digest('base64');
 }
 

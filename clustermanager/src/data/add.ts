@@ -5,8 +5,7 @@ import { dataProblemOf } from '../requests/problem.js';
 import { type DataContext, getDataClient } from './data-context.js';
 
 /**
- * Atomically adds to a key's integer value. The client retries under one operation id until it gets an answer or times
- * out. The body of the answer is the sum, or a problem document.
+ * Atomically adds to a key's integer value. The body of the answer is the sum, or a problem document.
  */
 export async function addToValue(
   context: DataContext,

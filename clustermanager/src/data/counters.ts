@@ -13,7 +13,7 @@ export interface CounterAddRequest extends RequestedExpiry {
   readonly consistency: ConsistencyLevel;
 }
 
-/** Adds to a counter. The body of the answer is the sum after a serial add, empty after another, or a problem document. */
+/** Adds to a counter. The body of the answer is the counter's value, empty at consistency `one`, or a problem document. */
 export async function addToCounter(
   context: DataContext,
   principal: Principal,
@@ -54,7 +54,13 @@ export async function tryAddToCounter(
     const { added, remaining, retryAfterMs } = await counter.tryAdd(amount, { ...options, max });
     const shown = remaining <= Number.MAX_SAFE_INTEGER ? Number(remaining) : `${remaining}`;
     const body: TryAddBody = { added, remaining: shown, retryAfterMs };
-    return { status: 200, contentType: 'application/json', body: JSON.stringify(body), mayRetry: false };
+    return {
+      status: 200,
+      contentType: 'application/json',
+      body: JSON.stringify(body),
+      mayRetry: false,
+      isRefusal: !added,
+    };
   } catch (error) {
     return failureAnswer(dataProblemOf(error));
   }

@@ -7,13 +7,14 @@ import { lifetimeFor } from '@memdb/protocol';
 import { addToValue } from '../data/add.js';
 import { addToCounter, type TryAddBody, tryAddToCounter } from '../data/counters.js';
 import { type DataContext, getDataClient } from '../data/data-context.js';
+import type { SendAdd } from '../data/keyed-adds.js';
 import { listKeys } from '../data/list-keys.js';
 import { bytesOfAnswers } from '../data/memory-budget.js';
 import { readRange } from '../data/read-range.js';
-import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
+import { BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
-import { type Answer, senderOf } from '../requests/idempotency.js';
+import { senderOf } from '../requests/idempotency.js';
 import { badRequest, batchProblemOf, dataProblemOf, type Problem } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { callerKey, principalOfCall } from './caller.js';
@@ -192,7 +193,7 @@ async function tryAdd(
   call: HandlerContext,
 ): Promise<MessageInitShape<typeof TryAddToCounterResponseSchema>> {
   const { name, amount = 1n, max, idempotencyKey } = given;
-  if (max === undefined) throw badRequest('max is required: the most that the adds may sum to.');
+  if (max === undefined) throw badRequest('max is required: the most that the counter may reach.');
   const expiry = requestedExpiryOf(given);
   const request = createHash('sha256')
     .update(`TryAddToCounter ${amount} ${max} ${JSON.stringify(expiry)} `)
@@ -215,13 +216,11 @@ async function runOnce(
   call: HandlerContext,
   idempotencyKey: string,
   request: string,
-  run: (options: OperationOptions) => Promise<Answer>,
+  run: SendAdd,
 ): Promise<string> {
   const { problem, body } = await (idempotencyKey === ''
     ? run(timeoutOf(call))
-    : context.idempotent.answer(senderOf(principalOfCall(call)), idempotencyKey, request, () =>
-        run({ timeoutMs: ADD_TIMEOUT_MS }),
-      ));
+    : context.keyedAdds.answer({ sender: senderOf(principalOfCall(call)), key: idempotencyKey, request }, run));
   if (problem !== undefined) throw problemToGrpcError(problem);
   return body;
 }

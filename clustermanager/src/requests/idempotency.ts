@@ -29,12 +29,14 @@ export interface Answer {
   readonly body: string;
   /** Set if the request failed. */
   readonly problem?: Problem;
+  /** True if a bounded add did not fit. */
+  readonly isRefusal?: boolean;
   /** True if nothing was applied and a retry may succeed. Such a response is not cached. */
   readonly mayRetry: boolean;
 }
 
 /**
- * Caches responses by `Idempotency-Key`. A retry does not run again: it gets the response of the first request, and
+ * Caches the responses to admin actions by `Idempotency-Key`. A retry does not run again: it gets the response of the first request, and
  * waits for it if that is still in flight. At a limit, the sender that holds most loses its oldest response.
  */
 export class IdempotentAnswers {
@@ -57,19 +59,13 @@ export class IdempotentAnswers {
    * @throws ApiError `idempotency-key-reused` if the key was used for a different request.
    */
   answer(who: string, key: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
-    if (key.length === 0 || key.length > IDEMPOTENCY_KEY_CHARACTERS_MAX) {
-      throw badRequest(`An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`);
-    }
+    checkIdempotencyKey(key);
     this.#evictExpiredOrExcess();
     const name = createHash('sha256').update(key).digest('base64');
     const kept = this.#shares.get(who)?.entries.get(name);
     if (kept === undefined) return this.#runAndCache(who, name, request, act);
     if (kept.request === request) return kept.answer;
-    throw new ApiError(
-      422,
-      'idempotency-key-reused',
-      'This idempotency key came with another request before; use a new one.',
-    );
+    throw keyReusedError();
   }
 
   #runAndCache(who: string, name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
@@ -132,6 +128,19 @@ export class IdempotentAnswers {
     this.#answers--;
     this.#bytes -= bytes;
   }
+}
+
+export function checkIdempotencyKey(key: string): void {
+  if (key.length === 0 || key.length > IDEMPOTENCY_KEY_CHARACTERS_MAX)
+    throw badRequest(`An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`);
+}
+
+export function keyReusedError(): ApiError {
+  return new ApiError(
+    422,
+    'idempotency-key-reused',
+    'This idempotency key came with another request before; use a new one.',
+  );
 }
 
 /** Whose responses a request shares: those of its application, or else those of its access key. */

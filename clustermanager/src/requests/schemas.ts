@@ -418,7 +418,7 @@ export const amountSchema = strictObjectSchema({
     .enum(['one', 'quorum', 'all', 'serial'])
     .optional()
     .describe(
-      'replicas that hold the add before it is answered; quorum when absent. serial: exactly once, however often it had to be sent, and with the new value',
+      'replicas that hold the add before it is answered; quorum when absent. one needs no majority, is lost with its node, and returns no value',
     ),
 });
 
@@ -436,10 +436,7 @@ export const counterSchema = z
 export const addedSchema = z.object({
   name: z.string(),
   added: z.string(),
-  value: z
-    .string()
-    .optional()
-    .describe('of a serial add: what the register held right after it. Plain adds beside it are not in there'),
+  value: z.string().optional().describe("the counter's value right after the add; absent at consistency one"),
 });
 
 export const resolveSchema = strictObjectSchema({

@@ -5,7 +5,7 @@ import type { KeyEntry, WholeCounter } from '../../migrate/entry.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { databaseOfBytes } from '../../model/database-prefix.js';
 import { timesOfRoot } from '../../model/field-times.js';
-import { isLibrariesKey } from '../../model/libraries-key.js';
+import { isHiddenKey, isLibrariesKey } from '../../model/libraries-key.js';
 import { isEntryKind, RecordKind } from '../../model/record.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import { type KeysByDatabase, totalKeys } from '../backup-manifest.js';
@@ -129,10 +129,10 @@ export class BackupContents {
     return { databases, expired };
   }
 
-  /** Notes an atomic database, the libraries, or a collection that is not whole. False for any other record. */
+  /** Notes an atomic database, a hidden key, or a collection that is not whole. False for any other record. */
   #setAside(record: DescribedRecord, file: number): boolean {
     const { key, value, serial } = record;
-    if (serial?.hasRoot !== true) return isLibrariesKey(key);
+    if (serial?.hasRoot !== true) return isHiddenKey(key);
     const source = this.logs.pages.sourceFor(this.logs.files[file].log);
     const database = atomicDatabaseOfRoot(key);
     if (!hasAllPages(value, source)) this.torn.push(key.slice());

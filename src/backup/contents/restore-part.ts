@@ -5,7 +5,7 @@ import { addressIn, placeOf, requireDatabase } from '../../migrate/key-address.j
 import { type DatabaseOwners, describeDatabase } from '../../model/database-names.js';
 import { databaseOfBytes, isAtomicDatabase, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import { DatabaseRange } from '../../model/database-range.js';
-import { isLibrariesKey } from '../../model/libraries-key.js';
+import { isHiddenKey } from '../../model/libraries-key.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 
@@ -133,7 +133,7 @@ export class RestorePart {
   hasStoredKey(bytes: Uint8Array, start: number, length: number): boolean {
     if (this.isWhole) return true;
     const database = databaseOfBytes(bytes, start, length);
-    if (!this.hasDatabase(database) || isLibrariesKey(bytes, start, length)) return false;
+    if (!this.hasDatabase(database) || isHiddenKey(bytes, start, length)) return false;
     return (
       this.#prefixBytes.length === 0 ||
       isAtomicDatabase(database) ||

@@ -3,7 +3,7 @@ import { Deadlines } from '../../collections/deadlines.js';
 import type { Listener } from '../../messages/broker.js';
 import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import { UNNAMED } from '../../model/key-events.js';
-import { LIBRARIES_KEY } from '../../model/libraries-key.js';
+import { isHiddenKey } from '../../model/libraries-key.js';
 import { eventsTopic } from '../../model/notices.js';
 import { Holding } from '../../server/admission/client-memory.js';
 import { LocalClient, type ResultReceiver } from '../../server/local-client.js';
@@ -93,7 +93,7 @@ export class WatchedFeed implements Feed, Listener {
   }
 
   #keysOf(news: WatchNews): string[] {
-    if (!('key' in news) || byteText(news.key) === LIBRARIES_KEY) return [];
+    if (!('key' in news) || isHiddenKey(news.key)) return [];
     const { database, key } = databaseOfKey(news.key);
     return database === this.#database ? [byteText(key)] : [];
   }

@@ -3,7 +3,7 @@ import { RecordKind } from '../../model/record.js';
 import { hasPlainValue, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
-import { databaseOfRecord, holdsLibraries } from './key-census.js';
+import { databaseOfRecord, holdsHiddenKey } from './key-census.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
@@ -29,7 +29,7 @@ export class EvictionCandidates {
   get keys(): number {
     const { keys, serialKeys, serialTombstones, serialPlainValues, census, applications } = this.#directory;
     const exempt = this.includesSerial
-      ? census.atomicDatabases + census.libraryKeys
+      ? census.atomicDatabases + census.hiddenKeys
       : serialKeys - serialTombstones - serialPlainValues;
     return keys - exempt - applications.sparedKeys(this.includesSerial);
   }
@@ -96,9 +96,9 @@ export class EvictionCandidates {
   }
 }
 
-/** Whether a serial key's record has a value, other than the root of an atomic database or the libraries. */
+/** Whether a serial key's record has a value, other than the root of an atomic database or a hidden key. */
 function isEvictable(view: DataView, offset: number): boolean {
   return (
-    recordHasValue(view, offset) && !isAtomicDatabase(databaseOfRecord(view, offset)) && !holdsLibraries(view, offset)
+    recordHasValue(view, offset) && !isAtomicDatabase(databaseOfRecord(view, offset)) && !holdsHiddenKey(view, offset)
   );
 }

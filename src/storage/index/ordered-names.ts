@@ -1,6 +1,6 @@
 import { Namespace, scanPosition, textBytes, viewOf } from '@memdb/protocol';
 import { DATABASE_PREFIX_BYTES, databaseAt } from '../../model/database-prefix.js';
-import { isLibrariesKey } from '../../model/libraries-key.js';
+import { isHiddenKey } from '../../model/libraries-key.js';
 import { NameScopes, type ScopeTree, type TreeBudget } from '../../model/ordered-names/name-scopes.js';
 import { namespaceOf, RECORD_HEADER_BYTES, recordKeyLength } from '../../model/record.js';
 import { deletedOrExpiredAtMs, NEVER_EXPIRES } from '../../model/serial-record.js';
@@ -161,7 +161,7 @@ export class OrderedNames implements KeyListener {
     this.#ofApplication = application && this.#byApplication.get(application);
     this.#nameStart = database === 0 ? start : start + DATABASE_PREFIX_BYTES;
     this.#nameLength = start + length - this.#nameStart;
-    return bytes[start] !== 0xff || !isLibrariesKey(bytes, start, length);
+    return bytes[start] !== 0xff || !isHiddenKey(bytes, start, length);
   }
 
   readonly #fillSome: BackgroundTask = (units, isOver) => {

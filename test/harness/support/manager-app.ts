@@ -7,10 +7,12 @@ import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js'
 import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
 import type { ManagerContext } from '@memdb/clustermanager/parts/context.js';
 import { type DataContext, dataContextOf } from '@memdb/clustermanager/parts/data/data-context.js';
+import { KeyedAdds } from '@memdb/clustermanager/parts/data/keyed-adds.js';
 import { AuditLog } from '@memdb/clustermanager/parts/events/audit-log.js';
 import { EventLog } from '@memdb/clustermanager/parts/events/event-log.js';
 import type { LogFields, ManagerOptions } from '@memdb/clustermanager/parts/options.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
+import type { World } from '@memdb/clustermanager/parts/platform/world.js';
 import { IdempotentAnswers } from '@memdb/clustermanager/parts/requests/idempotency.js';
 import type { LocalCommands } from '../../../src/redis/commands/core/command-context.js';
 import { HttpCommands } from '../../../src/remote-redis/http-commands.js';
@@ -105,6 +107,7 @@ export function managerApp(
     refresh: async () => {},
   };
   const link = { open: client as Client, client: client as Client, lastError: 'none', hasKey: true };
+  const records = recordsInMemory();
   const stop = new AbortController();
   setMaxListeners(0, stop.signal);
   const events = new EventLog('run', () => world.wallMs());
@@ -121,6 +124,7 @@ export function managerApp(
     tokens: new Tokens(tokenSourcesOf(options)),
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
+    keyedAdds: new KeyedAdds(() => records, world as World),
   } as unknown as ManagerContext;
   const data = dataContextOf(context);
   const app = createApp(context, data, new StaticFiles('/nonexistent'));
@@ -153,6 +157,25 @@ export function managerApp(
       clock.nowMs = value;
     },
   };
+}
+
+/** As much of a client as the records of idempotency keys need. */
+function recordsInMemory(): Client {
+  const texts = new Map<string, string | undefined>();
+  const stamp = { counter: 1, node: 1 };
+  const client = {
+    compareAndSet: async (key: Uint8Array, { expected, next }: { expected?: string; next?: string }) => {
+      const actual = texts.get(`${key}`);
+      if (actual === expected) texts.set(`${key}`, next);
+      return { applied: actual === expected, actual, stamp };
+    },
+    set: async (key: Uint8Array, text: string) => void texts.set(`${key}`, text),
+    getVersion: async (key: Uint8Array) => {
+      const text = texts.get(`${key}`);
+      return { bytes: text === undefined ? text : Buffer.from(text), stamp };
+    },
+  };
+  return client as unknown as Client;
 }
 
 function nodeView(number: number): NodeView {

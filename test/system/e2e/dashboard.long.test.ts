@@ -187,11 +187,9 @@ test.serial(
     await page.keyboard.type('hits');
     await page.keyboard.press('Enter');
     await page.locator('output', { hasText: /^0$/ }).waitFor();
-    await tabTo('Exactly once');
-    await page.keyboard.press('Space');
     await tabTo('Add');
     await page.keyboard.press('Enter');
-    await page.getByText('The register held 1 right after it.').waitFor();
+    await page.locator('output', { hasText: /^1$/ }).waitFor();
 
     await page.getByRole('link', { name: 'MemDB' }).click();
     await health(page, 'Healthy').waitFor();

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
 import { call, messageOf } from '../api.js';
-import type { Added, CounterDocument } from '../documents.js';
+import type { CounterDocument } from '../documents.js';
 import { Problem } from './problem.js';
 
 export interface CounterEntryProps {
@@ -14,14 +14,11 @@ export function CounterEntry({ name, asked }: CounterEntryProps) {
   const [amount, setAmount] = useState('1');
   const [found, setFound] = useState<CounterDocument>();
   const [problem, setProblem] = useState('');
-  const [isSerial, setIsSerial] = useState(false);
-  const [told, setTold] = useState('');
 
   const path = `/counters/${encodeURIComponent(name)}`;
   const run = async (act: () => Promise<unknown>): Promise<void> => {
     try {
       setProblem('');
-      setTold('');
       await act();
       setFound(await call<CounterDocument>('GET', path));
     } catch (error) {
@@ -29,12 +26,7 @@ export function CounterEntry({ name, asked }: CounterEntryProps) {
     }
   };
   useEffect(() => void run(async () => {}), [asked]);
-  const add = (signed: string): Promise<void> =>
-    run(async () => {
-      const consistency = isSerial ? 'serial' : 'quorum';
-      const { value } = await call<Added>('POST', `${path}/add`, { amount: signed, consistency });
-      if (value !== undefined) setTold(`The register held ${value} right after it.`);
-    });
+  const add = (signed: string): Promise<void> => run(() => call('POST', `${path}/add`, { amount: signed }));
   const isSound = /^\d{1,19}$/.test(amount);
   return (
     <>
@@ -42,20 +34,7 @@ export function CounterEntry({ name, asked }: CounterEntryProps) {
       {found === undefined ? null : (
         <>
           <output class="tile-value">{found.value}</output>
-          {told === '' ? null : (
-            <p class="muted" role="status">
-              {told}
-            </p>
-          )}
           <div class="actions">
-            <label class="check" title="A serial add: rounds of consensus decide, and a repeat counts once">
-              <input
-                type="checkbox"
-                checked={isSerial}
-                onChange={(event) => setIsSerial(event.currentTarget.checked)}
-              />
-              Exactly once
-            </label>
             <label class="hidden" for="amount">
               Amount
             </label>

@@ -1,8 +1,7 @@
 import { addToValue } from '../../data/add.js';
 import type { DataContext } from '../../data/data-context.js';
-import { ADD_TIMEOUT_MS } from '../../limits.js';
 import { idempotencyHeader, keyParameter, keyQuery } from '../../requests/schemas.js';
-import { respondIdempotently } from '../action.js';
+import { respondToAdd } from '../action.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { failures, rawResponse, route } from '../route-parts.js';
@@ -27,9 +26,7 @@ export function registerAdd(api: Api, context: DataContext): void {
   api.openapi(route({ ...addRoute, middleware: limitJson(context) }), async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { amount = 1 } = request.req.valid('json');
-    const isExact = request.req.header('Idempotency-Key') !== undefined;
-    const options = isExact ? { timeoutMs: ADD_TIMEOUT_MS } : {};
-    return (await respondIdempotently(request, context.idempotent, () =>
+    return (await respondToAdd(request, context.keyedAdds, (options) =>
       addToValue(context, request.get('principal'), key, BigInt(amount), options),
     )) as never;
   });

@@ -1,9 +1,8 @@
 import { addToCounter, tryAddToCounter } from '../../data/counters.js';
 import type { DataContext } from '../../data/data-context.js';
 import { getDataClient } from '../../data/data-context.js';
-import { ADD_TIMEOUT_MS } from '../../limits.js';
 import { idempotencyHeader, keyParameter, keyQuery } from '../../requests/schemas.js';
-import { respondIdempotently } from '../action.js';
+import { respondToAdd } from '../action.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, route } from '../route-parts.js';
@@ -46,14 +45,14 @@ const addRoute = {
     headers: idempotencyHeader,
     body: { content: { 'application/json': { schema: counterAddSchema } } },
   },
-  responses: { 200: sumResponse('the sum of the serial adds at consistency serial, and otherwise empty'), ...failures },
+  responses: { 200: sumResponse("the counter's value after the add; empty at consistency one"), ...failures },
 } as const;
 
 const tryAddRoute = {
   method: 'post',
   path: `${PATH}/try-add`,
   operationId: 'tryAddToCounter',
-  summary: 'Adds to a counter unless its serial adds would pass max: a rate limiter with ttl, and a quota without',
+  summary: 'Adds to a counter unless it would pass max: a rate limiter with ttl, and a quota without',
   request: { ...addRoute.request, body: { content: { 'application/json': { schema: tryAddSchema } }, required: true } },
   responses: {
     200: { description: 'whether it was added', content: { 'application/json': { schema: tryAddResultSchema } } },
@@ -82,8 +81,7 @@ export function registerDataCounters(api: Api, context: DataContext): void {
     const name = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { amount = 1, consistency = 'quorum', ...expiry } = request.req.valid('json');
     const add = { name, amount: BigInt(amount), consistency, ...parseExpiry(expiry) };
-    const options = request.req.header('Idempotency-Key') === undefined ? {} : { timeoutMs: ADD_TIMEOUT_MS };
-    return (await respondIdempotently(request, context.idempotent, () =>
+    return (await respondToAdd(request, context.keyedAdds, (options) =>
       addToCounter(context, request.get('principal'), add, options),
     )) as never;
   });
@@ -91,8 +89,7 @@ export function registerDataCounters(api: Api, context: DataContext): void {
     const name = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { amount = 1, max, ...expiry } = request.req.valid('json');
     const add = { name, amount: BigInt(amount), max: BigInt(max), ...parseExpiry(expiry) };
-    const options = request.req.header('Idempotency-Key') === undefined ? {} : { timeoutMs: ADD_TIMEOUT_MS };
-    return (await respondIdempotently(request, context.idempotent, () =>
+    return (await respondToAdd(request, context.keyedAdds, (options) =>
       tryAddToCounter(context, request.get('principal'), add, options),
     )) as never;
   });

@@ -119,7 +119,7 @@ export const counterAddSchema = strictObjectSchema({ ...amountSchema.shape, cons
 
 export const tryAddSchema = strictObjectSchema({
   amount: int64.optional().describe('a positive whole number, as text beyond 2^53; 1 when absent'),
-  max: int64.describe('the most that the serial adds may sum to'),
+  max: int64.describe('the most that the counter may reach'),
   ...expiry,
 });
 

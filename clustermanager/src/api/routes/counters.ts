@@ -1,3 +1,4 @@
+import type { OperationOptions } from '@memdb/client';
 import { dataLink, type ManagerContext } from '../../context.js';
 import {
   addedSchema,
@@ -26,7 +27,7 @@ const addToCounterRoute = route({
   method: 'post',
   path: '/counters/{name}/add',
   operationId: 'addToCounter',
-  summary: 'Adds to a counter, at quorum unless said otherwise; a negative amount subtracts. serial: exactly once',
+  summary: 'Adds to a counter exactly once, unless the consistency is one; a negative amount subtracts',
   request: {
     params: counterParameter,
     query: counterAddQuery,
@@ -52,12 +53,13 @@ export function registerCounters(api: Api, context: ManagerContext): void {
     const place = placeOf(context, { key: name }, request.req.valid('query'));
     const { amount: text, consistency = 'quorum' } = request.req.valid('json');
     const amount = BigInt(text);
-    const act = async (): Promise<object> => {
-      const value = await dataLink(context).open.counter(place.name).add(amount, { consistency });
+    const act = async (options: OperationOptions): Promise<object> => {
+      const value = await dataLink(context)
+        .open.counter(place.name)
+        .add(amount, { ...options, consistency });
       return { name, added: `${amount}`, value: value?.toString() };
     };
     const fields = auditPlace(place);
-    const action = consistency === 'serial' ? 'serial counter add' : 'counter add';
-    return (await runAction(request, context, { name: action, fields, act })) as never;
+    return (await runAction(request, context, { name: 'counter add', fields, act, isAdd: true })) as never;
   });
 }

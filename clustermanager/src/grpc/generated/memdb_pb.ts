@@ -4,24 +4,28 @@
 // @generated from file memdb.proto (package memdb.v1, syntax proto3)
 /* eslint-disable */
 
-import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
-import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Duration, Timestamp } from "@bufbuild/protobuf/wkt";
-import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
-import type { Message, UnknownEnum } from "@bufbuild/protobuf";
+import type { Message, UnknownEnum } from '@bufbuild/protobuf';
+import type { GenEnum, GenFile, GenMessage, GenService } from '@bufbuild/protobuf/codegenv2';
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from '@bufbuild/protobuf/codegenv2';
+import type { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from '@bufbuild/protobuf/wkt';
 
 /**
  * Describes the file memdb.proto.
  */
-export const file_memdb: GenFile = /*@__PURE__*/
-  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJqCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgDIAEoCCKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiVwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgCIAEoCCJyCg9TZXRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZS5SZXN1bHQaLAoGUmVzdWx0EiIKB2ZhaWx1cmUYASABKAsyES5tZW1kYi52MS5GYWlsdXJlIlIKCkFkZFJlcXVlc3QSCwoDa2V5GAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCUIJCgdfYW1vdW50IhoKC0FkZFJlc3BvbnNlEgsKA3N1bRgBIAEoEiItCgtTY2FuUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIiwKDFNjYW5SZXNwb25zZRIMCgRrZXlzGAEgAygMEg4KBmN1cnNvchgCIAEoCSKQAQoMUmFuZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBINCgVzdGFydBgCIAEoDBILCgNlbmQYAyABKAwSDwoHcmV2ZXJzZRgEIAEoCBINCgVsaW1pdBgFIAEoDRIOCgZjdXJzb3IYBiABKAkSEQoJZGVsaW1pdGVyGAcgASgMEhEKCWtleXNfb25seRgIIAEoCCJcCghSYW5nZVJvdxILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARISCgpjb2xsZWN0aW9uGAMgASgJEhEKCWlzX2ZvbGRlchgEIAEoCEIICgZfdmFsdWUiQQoNUmFuZ2VSZXNwb25zZRIgCgRyb3dzGAEgAygLMhIubWVtZGIudjEuUmFuZ2VSb3cSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCK5AgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkiTQoQUXVvcnVtR2V0UmVxdWVzdBILCgNrZXkYASABKAwSEQoHcmVwbGllcxgCIAEoDUgAEg0KA2FsbBgDIAEoCEgAQgoKCHJlcXVpcmVkIsYCChFRdW9ydW1HZXRSZXNwb25zZRISCgV2YWx1ZRgBIAEoDEgAiAEBEh4KBXN0YW1wGAIgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGYWdyZWVkGAQgASgIEjcKCXJlc3BvbnNlcxgFIAMoCzIkLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlLlJlc3BvbnNlGnoKCFJlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoFdmFsdWUYAiABKAxIAIgBARIeCgVzdGFtcBgDIAEoCzIPLm1lbWRiLnYxLlN0YW1wEiIKB2ZhaWx1cmUYBCABKAsyES5tZW1kYi52MS5GYWlsdXJlQggKBl92YWx1ZUIICgZfdmFsdWUiTQoRR2V0Q291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IiMKEkdldENvdW50ZXJSZXNwb25zZRINCgV2YWx1ZRgBIAEoEiLgAQoTQWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEioKC2NvbnNpc3RlbmN5GAMgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50IjAKFEFkZFRvQ291bnRlclJlc3BvbnNlEhAKA3N1bRgBIAEoEkgAiAEBQgYKBF9zdW0i0QEKFlRyeUFkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIQCgNtYXgYAyABKBJIAYgBARImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnRCBgoEX21heCJrChdUcnlBZGRUb0NvdW50ZXJSZXNwb25zZRINCgVhZGRlZBgBIAEoCBIRCglyZW1haW5pbmcYAiABKAQSLgoLcmV0cnlfYWZ0ZXIYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iJAoURGVsZXRlQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDCIXChVEZWxldGVDb3VudGVyUmVzcG9uc2UqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMtUHCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USRAoJUXVvcnVtR2V0EhoubWVtZGIudjEuUXVvcnVtR2V0UmVxdWVzdBobLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlEkcKCkdldENvdW50ZXISGy5tZW1kYi52MS5HZXRDb3VudGVyUmVxdWVzdBocLm1lbWRiLnYxLkdldENvdW50ZXJSZXNwb25zZRJNCgxBZGRUb0NvdW50ZXISHS5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXF1ZXN0Gh4ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVzcG9uc2USVgoPVHJ5QWRkVG9Db3VudGVyEiAubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBohLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlc3BvbnNlElAKDURlbGV0ZUNvdW50ZXISHi5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVxdWVzdBofLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXNwb25zZRI1CgRTY2FuEhUubWVtZGIudjEuU2NhblJlcXVlc3QaFi5tZW1kYi52MS5TY2FuUmVzcG9uc2USOAoFUmFuZ2USFi5tZW1kYi52MS5SYW5nZVJlcXVlc3QaFy5tZW1kYi52MS5SYW5nZVJlc3BvbnNlEjoKBVdhdGNoEhYubWVtZGIudjEuV2F0Y2hSZXF1ZXN0GhcubWVtZGIudjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+export const file_memdb: GenFile =
+  /*@__PURE__*/
+  fileDesc(
+    'CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJqCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgDIAEoCCKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiVwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgCIAEoCCJyCg9TZXRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZS5SZXN1bHQaLAoGUmVzdWx0EiIKB2ZhaWx1cmUYASABKAsyES5tZW1kYi52MS5GYWlsdXJlIlIKCkFkZFJlcXVlc3QSCwoDa2V5GAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCUIJCgdfYW1vdW50IhoKC0FkZFJlc3BvbnNlEgsKA3N1bRgBIAEoEiItCgtTY2FuUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIiwKDFNjYW5SZXNwb25zZRIMCgRrZXlzGAEgAygMEg4KBmN1cnNvchgCIAEoCSKQAQoMUmFuZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBINCgVzdGFydBgCIAEoDBILCgNlbmQYAyABKAwSDwoHcmV2ZXJzZRgEIAEoCBINCgVsaW1pdBgFIAEoDRIOCgZjdXJzb3IYBiABKAkSEQoJZGVsaW1pdGVyGAcgASgMEhEKCWtleXNfb25seRgIIAEoCCJcCghSYW5nZVJvdxILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARISCgpjb2xsZWN0aW9uGAMgASgJEhEKCWlzX2ZvbGRlchgEIAEoCEIICgZfdmFsdWUiQQoNUmFuZ2VSZXNwb25zZRIgCgRyb3dzGAEgAygLMhIubWVtZGIudjEuUmFuZ2VSb3cSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCK5AgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkiTQoQUXVvcnVtR2V0UmVxdWVzdBILCgNrZXkYASABKAwSEQoHcmVwbGllcxgCIAEoDUgAEg0KA2FsbBgDIAEoCEgAQgoKCHJlcXVpcmVkIsYCChFRdW9ydW1HZXRSZXNwb25zZRISCgV2YWx1ZRgBIAEoDEgAiAEBEh4KBXN0YW1wGAIgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGYWdyZWVkGAQgASgIEjcKCXJlc3BvbnNlcxgFIAMoCzIkLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlLlJlc3BvbnNlGnoKCFJlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoFdmFsdWUYAiABKAxIAIgBARIeCgVzdGFtcBgDIAEoCzIPLm1lbWRiLnYxLlN0YW1wEiIKB2ZhaWx1cmUYBCABKAsyES5tZW1kYi52MS5GYWlsdXJlQggKBl92YWx1ZUIICgZfdmFsdWUiTQoRR2V0Q291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IiMKEkdldENvdW50ZXJSZXNwb25zZRINCgV2YWx1ZRgBIAEoEiLgAQoTQWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEioKC2NvbnNpc3RlbmN5GAMgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50IjAKFEFkZFRvQ291bnRlclJlc3BvbnNlEhAKA3N1bRgBIAEoEkgAiAEBQgYKBF9zdW0i0QEKFlRyeUFkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIQCgNtYXgYAyABKBJIAYgBARImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnRCBgoEX21heCJrChdUcnlBZGRUb0NvdW50ZXJSZXNwb25zZRINCgVhZGRlZBgBIAEoCBIRCglyZW1haW5pbmcYAiABKAQSLgoLcmV0cnlfYWZ0ZXIYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iJAoURGVsZXRlQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDCIXChVEZWxldGVDb3VudGVyUmVzcG9uc2UqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMtUHCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USRAoJUXVvcnVtR2V0EhoubWVtZGIudjEuUXVvcnVtR2V0UmVxdWVzdBobLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlEkcKCkdldENvdW50ZXISGy5tZW1kYi52MS5HZXRDb3VudGVyUmVxdWVzdBocLm1lbWRiLnYxLkdldENvdW50ZXJSZXNwb25zZRJNCgxBZGRUb0NvdW50ZXISHS5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXF1ZXN0Gh4ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVzcG9uc2USVgoPVHJ5QWRkVG9Db3VudGVyEiAubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBohLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlc3BvbnNlElAKDURlbGV0ZUNvdW50ZXISHi5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVxdWVzdBofLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXNwb25zZRI1CgRTY2FuEhUubWVtZGIudjEuU2NhblJlcXVlc3QaFi5tZW1kYi52MS5TY2FuUmVzcG9uc2USOAoFUmFuZ2USFi5tZW1kYi52MS5SYW5nZVJlcXVlc3QaFy5tZW1kYi52MS5SYW5nZVJlc3BvbnNlEjoKBVdhdGNoEhYubWVtZGIudjEuV2F0Y2hSZXF1ZXN0GhcubWVtZGIudjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM',
+    [file_google_protobuf_duration, file_google_protobuf_timestamp],
+  );
 
 /**
  * Names one version of a key. The stamps of a key only grow.
  *
  * @generated from message memdb.v1.Stamp
  */
-export type Stamp = Message<"memdb.v1.Stamp"> & {
+export type Stamp = Message<'memdb.v1.Stamp'> & {
   /**
    * @generated from field: uint64 counter = 1;
    */
@@ -37,13 +41,12 @@ export type Stamp = Message<"memdb.v1.Stamp"> & {
  * Describes the message memdb.v1.Stamp.
  * Use `create(StampSchema)` to create a new message.
  */
-export const StampSchema: GenMessage<Stamp> = /*@__PURE__*/
-  messageDesc(file_memdb, 0);
+export const StampSchema: GenMessage<Stamp> = /*@__PURE__*/ messageDesc(file_memdb, 0);
 
 /**
  * @generated from message memdb.v1.GetRequest
  */
-export type GetRequest = Message<"memdb.v1.GetRequest"> & {
+export type GetRequest = Message<'memdb.v1.GetRequest'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -59,13 +62,12 @@ export type GetRequest = Message<"memdb.v1.GetRequest"> & {
  * Describes the message memdb.v1.GetRequest.
  * Use `create(GetRequestSchema)` to create a new message.
  */
-export const GetRequestSchema: GenMessage<GetRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 1);
+export const GetRequestSchema: GenMessage<GetRequest> = /*@__PURE__*/ messageDesc(file_memdb, 1);
 
 /**
  * @generated from message memdb.v1.GetResponse
  */
-export type GetResponse = Message<"memdb.v1.GetResponse"> & {
+export type GetResponse = Message<'memdb.v1.GetResponse'> & {
   /**
    * Absent when the key has no value.
    *
@@ -90,13 +92,12 @@ export type GetResponse = Message<"memdb.v1.GetResponse"> & {
  * Describes the message memdb.v1.GetResponse.
  * Use `create(GetResponseSchema)` to create a new message.
  */
-export const GetResponseSchema: GenMessage<GetResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 2);
+export const GetResponseSchema: GenMessage<GetResponse> = /*@__PURE__*/ messageDesc(file_memdb, 2);
 
 /**
  * @generated from message memdb.v1.SetRequest
  */
-export type SetRequest = Message<"memdb.v1.SetRequest"> & {
+export type SetRequest = Message<'memdb.v1.SetRequest'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -131,26 +132,23 @@ export type SetRequest = Message<"memdb.v1.SetRequest"> & {
  * Describes the message memdb.v1.SetRequest.
  * Use `create(SetRequestSchema)` to create a new message.
  */
-export const SetRequestSchema: GenMessage<SetRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 3);
+export const SetRequestSchema: GenMessage<SetRequest> = /*@__PURE__*/ messageDesc(file_memdb, 3);
 
 /**
  * @generated from message memdb.v1.SetResponse
  */
-export type SetResponse = Message<"memdb.v1.SetResponse"> & {
-};
+export type SetResponse = Message<'memdb.v1.SetResponse'> & {};
 
 /**
  * Describes the message memdb.v1.SetResponse.
  * Use `create(SetResponseSchema)` to create a new message.
  */
-export const SetResponseSchema: GenMessage<SetResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 4);
+export const SetResponseSchema: GenMessage<SetResponse> = /*@__PURE__*/ messageDesc(file_memdb, 4);
 
 /**
  * @generated from message memdb.v1.DeleteRequest
  */
-export type DeleteRequest = Message<"memdb.v1.DeleteRequest"> & {
+export type DeleteRequest = Message<'memdb.v1.DeleteRequest'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -166,26 +164,23 @@ export type DeleteRequest = Message<"memdb.v1.DeleteRequest"> & {
  * Describes the message memdb.v1.DeleteRequest.
  * Use `create(DeleteRequestSchema)` to create a new message.
  */
-export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 5);
+export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/ messageDesc(file_memdb, 5);
 
 /**
  * @generated from message memdb.v1.DeleteResponse
  */
-export type DeleteResponse = Message<"memdb.v1.DeleteResponse"> & {
-};
+export type DeleteResponse = Message<'memdb.v1.DeleteResponse'> & {};
 
 /**
  * Describes the message memdb.v1.DeleteResponse.
  * Use `create(DeleteResponseSchema)` to create a new message.
  */
-export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 6);
+export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/ messageDesc(file_memdb, 6);
 
 /**
  * @generated from message memdb.v1.ChangeRequest
  */
-export type ChangeRequest = Message<"memdb.v1.ChangeRequest"> & {
+export type ChangeRequest = Message<'memdb.v1.ChangeRequest'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -196,100 +191,112 @@ export type ChangeRequest = Message<"memdb.v1.ChangeRequest"> & {
    *
    * @generated from oneof memdb.v1.ChangeRequest.condition
    */
-  condition: {
-    /**
-     * true: only if the key has a value; false: only if it has none.
-     *
-     * @generated from field: bool if_present = 2;
-     */
-    value: boolean;
-    case: "ifPresent";
-  } | {
-    /**
-     * @generated from field: bytes if_value = 3;
-     */
-    value: Uint8Array;
-    case: "ifValue";
-  } | {
-    /**
-     * @generated from field: bytes if_not_value = 4;
-     */
-    value: Uint8Array;
-    case: "ifNotValue";
-  } | {
-    /**
-     * @generated from field: memdb.v1.Stamp if_stamp = 5;
-     */
-    value: Stamp;
-    case: "ifStamp";
-  } | { case: undefined; value?: undefined };
+  condition:
+    | {
+        /**
+         * true: only if the key has a value; false: only if it has none.
+         *
+         * @generated from field: bool if_present = 2;
+         */
+        value: boolean;
+        case: 'ifPresent';
+      }
+    | {
+        /**
+         * @generated from field: bytes if_value = 3;
+         */
+        value: Uint8Array;
+        case: 'ifValue';
+      }
+    | {
+        /**
+         * @generated from field: bytes if_not_value = 4;
+         */
+        value: Uint8Array;
+        case: 'ifNotValue';
+      }
+    | {
+        /**
+         * @generated from field: memdb.v1.Stamp if_stamp = 5;
+         */
+        value: Stamp;
+        case: 'ifStamp';
+      }
+    | { case: undefined; value?: undefined };
 
   /**
    * What becomes of the value. It stays, when absent.
    *
    * @generated from oneof memdb.v1.ChangeRequest.effect
    */
-  effect: {
-    /**
-     * @generated from field: bytes set = 6;
-     */
-    value: Uint8Array;
-    case: "set";
-  } | {
-    /**
-     * @generated from field: bytes append = 7;
-     */
-    value: Uint8Array;
-    case: "append";
-  } | {
-    /**
-     * true: it goes; false: it stays.
-     *
-     * @generated from field: bool delete = 8;
-     */
-    value: boolean;
-    case: "delete";
-  } | { case: undefined; value?: undefined };
+  effect:
+    | {
+        /**
+         * @generated from field: bytes set = 6;
+         */
+        value: Uint8Array;
+        case: 'set';
+      }
+    | {
+        /**
+         * @generated from field: bytes append = 7;
+         */
+        value: Uint8Array;
+        case: 'append';
+      }
+    | {
+        /**
+         * true: it goes; false: it stays.
+         *
+         * @generated from field: bool delete = 8;
+         */
+        value: boolean;
+        case: 'delete';
+      }
+    | { case: undefined; value?: undefined };
 
   /**
    * When the value is over. When absent: never for a value that is set, else as before.
    *
    * @generated from oneof memdb.v1.ChangeRequest.expiry
    */
-  expiry: {
-    /**
-     * @generated from field: google.protobuf.Duration ttl = 9;
-     */
-    value: Duration;
-    case: "ttl";
-  } | {
-    /**
-     * @generated from field: google.protobuf.Timestamp expires_at = 10;
-     */
-    value: Timestamp;
-    case: "expiresAt";
-  } | {
-    /**
-     * true: as before; false: never.
-     *
-     * @generated from field: bool keep_expiry = 11;
-     */
-    value: boolean;
-    case: "keepExpiry";
-  } | { case: undefined; value?: undefined };
+  expiry:
+    | {
+        /**
+         * @generated from field: google.protobuf.Duration ttl = 9;
+         */
+        value: Duration;
+        case: 'ttl';
+      }
+    | {
+        /**
+         * @generated from field: google.protobuf.Timestamp expires_at = 10;
+         */
+        value: Timestamp;
+        case: 'expiresAt';
+      }
+    | {
+        /**
+         * true: as before; false: never.
+         *
+         * @generated from field: bool keep_expiry = 11;
+         */
+        value: boolean;
+        case: 'keepExpiry';
+      }
+    | { case: undefined; value?: undefined };
 };
 
 /**
  * Describes the message memdb.v1.ChangeRequest.
  * Use `create(ChangeRequestSchema)` to create a new message.
  */
-export const ChangeRequestSchema: GenMessage<ChangeRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 7);
+export const ChangeRequestSchema: GenMessage<ChangeRequest> = /*@__PURE__*/ messageDesc(file_memdb, 7);
 
 /**
  * @generated from message memdb.v1.ChangeResponse
  */
-export type ChangeResponse = Message<"memdb.v1.ChangeResponse"> & {
+export type ChangeResponse = Message<'memdb.v1.ChangeResponse'> & {
   /**
    * Whether the condition held, and the change was made.
    *
@@ -316,13 +323,12 @@ export type ChangeResponse = Message<"memdb.v1.ChangeResponse"> & {
  * Describes the message memdb.v1.ChangeResponse.
  * Use `create(ChangeResponseSchema)` to create a new message.
  */
-export const ChangeResponseSchema: GenMessage<ChangeResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 8);
+export const ChangeResponseSchema: GenMessage<ChangeResponse> = /*@__PURE__*/ messageDesc(file_memdb, 8);
 
 /**
  * @generated from message memdb.v1.GetManyRequest
  */
-export type GetManyRequest = Message<"memdb.v1.GetManyRequest"> & {
+export type GetManyRequest = Message<'memdb.v1.GetManyRequest'> & {
   /**
    * @generated from field: repeated bytes keys = 1;
    */
@@ -345,13 +351,12 @@ export type GetManyRequest = Message<"memdb.v1.GetManyRequest"> & {
  * Describes the message memdb.v1.GetManyRequest.
  * Use `create(GetManyRequestSchema)` to create a new message.
  */
-export const GetManyRequestSchema: GenMessage<GetManyRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 9);
+export const GetManyRequestSchema: GenMessage<GetManyRequest> = /*@__PURE__*/ messageDesc(file_memdb, 9);
 
 /**
  * @generated from message memdb.v1.GetManyResponse
  */
-export type GetManyResponse = Message<"memdb.v1.GetManyResponse"> & {
+export type GetManyResponse = Message<'memdb.v1.GetManyResponse'> & {
   /**
    * One for each key, in their order.
    *
@@ -364,42 +369,45 @@ export type GetManyResponse = Message<"memdb.v1.GetManyResponse"> & {
  * Describes the message memdb.v1.GetManyResponse.
  * Use `create(GetManyResponseSchema)` to create a new message.
  */
-export const GetManyResponseSchema: GenMessage<GetManyResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 10);
+export const GetManyResponseSchema: GenMessage<GetManyResponse> = /*@__PURE__*/ messageDesc(file_memdb, 10);
 
 /**
  * @generated from message memdb.v1.GetManyResponse.Result
  */
-export type GetManyResponse_Result = Message<"memdb.v1.GetManyResponse.Result"> & {
+export type GetManyResponse_Result = Message<'memdb.v1.GetManyResponse.Result'> & {
   /**
    * @generated from oneof memdb.v1.GetManyResponse.Result.result
    */
-  result: {
-    /**
-     * @generated from field: memdb.v1.GetResponse found = 1;
-     */
-    value: GetResponse;
-    case: "found";
-  } | {
-    /**
-     * @generated from field: memdb.v1.Failure failure = 2;
-     */
-    value: Failure;
-    case: "failure";
-  } | { case: undefined; value?: undefined };
+  result:
+    | {
+        /**
+         * @generated from field: memdb.v1.GetResponse found = 1;
+         */
+        value: GetResponse;
+        case: 'found';
+      }
+    | {
+        /**
+         * @generated from field: memdb.v1.Failure failure = 2;
+         */
+        value: Failure;
+        case: 'failure';
+      }
+    | { case: undefined; value?: undefined };
 };
 
 /**
  * Describes the message memdb.v1.GetManyResponse.Result.
  * Use `create(GetManyResponse_ResultSchema)` to create a new message.
  */
-export const GetManyResponse_ResultSchema: GenMessage<GetManyResponse_Result> = /*@__PURE__*/
+export const GetManyResponse_ResultSchema: GenMessage<GetManyResponse_Result> =
+  /*@__PURE__*/
   messageDesc(file_memdb, 10, 0);
 
 /**
  * @generated from message memdb.v1.SetManyRequest
  */
-export type SetManyRequest = Message<"memdb.v1.SetManyRequest"> & {
+export type SetManyRequest = Message<'memdb.v1.SetManyRequest'> & {
   /**
    * @generated from field: repeated memdb.v1.SetRequest entries = 1;
    */
@@ -417,13 +425,12 @@ export type SetManyRequest = Message<"memdb.v1.SetManyRequest"> & {
  * Describes the message memdb.v1.SetManyRequest.
  * Use `create(SetManyRequestSchema)` to create a new message.
  */
-export const SetManyRequestSchema: GenMessage<SetManyRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 11);
+export const SetManyRequestSchema: GenMessage<SetManyRequest> = /*@__PURE__*/ messageDesc(file_memdb, 11);
 
 /**
  * @generated from message memdb.v1.SetManyResponse
  */
-export type SetManyResponse = Message<"memdb.v1.SetManyResponse"> & {
+export type SetManyResponse = Message<'memdb.v1.SetManyResponse'> & {
   /**
    * One for each entry, in their order.
    *
@@ -436,13 +443,12 @@ export type SetManyResponse = Message<"memdb.v1.SetManyResponse"> & {
  * Describes the message memdb.v1.SetManyResponse.
  * Use `create(SetManyResponseSchema)` to create a new message.
  */
-export const SetManyResponseSchema: GenMessage<SetManyResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 12);
+export const SetManyResponseSchema: GenMessage<SetManyResponse> = /*@__PURE__*/ messageDesc(file_memdb, 12);
 
 /**
  * @generated from message memdb.v1.SetManyResponse.Result
  */
-export type SetManyResponse_Result = Message<"memdb.v1.SetManyResponse.Result"> & {
+export type SetManyResponse_Result = Message<'memdb.v1.SetManyResponse.Result'> & {
   /**
    * Absent when the value is stored.
    *
@@ -455,13 +461,14 @@ export type SetManyResponse_Result = Message<"memdb.v1.SetManyResponse.Result"> 
  * Describes the message memdb.v1.SetManyResponse.Result.
  * Use `create(SetManyResponse_ResultSchema)` to create a new message.
  */
-export const SetManyResponse_ResultSchema: GenMessage<SetManyResponse_Result> = /*@__PURE__*/
+export const SetManyResponse_ResultSchema: GenMessage<SetManyResponse_Result> =
+  /*@__PURE__*/
   messageDesc(file_memdb, 12, 0);
 
 /**
  * @generated from message memdb.v1.AddRequest
  */
-export type AddRequest = Message<"memdb.v1.AddRequest"> & {
+export type AddRequest = Message<'memdb.v1.AddRequest'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -475,7 +482,7 @@ export type AddRequest = Message<"memdb.v1.AddRequest"> & {
   amount?: bigint | undefined;
 
   /**
-   * Calls with the same key and amount count once within ten minutes at the same manager: repeat them until they succeed.
+   * Calls with the same key and amount count once within ten minutes, at any manager: repeat them until they succeed.
    *
    * @generated from field: string idempotency_key = 3;
    */
@@ -486,13 +493,12 @@ export type AddRequest = Message<"memdb.v1.AddRequest"> & {
  * Describes the message memdb.v1.AddRequest.
  * Use `create(AddRequestSchema)` to create a new message.
  */
-export const AddRequestSchema: GenMessage<AddRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 13);
+export const AddRequestSchema: GenMessage<AddRequest> = /*@__PURE__*/ messageDesc(file_memdb, 13);
 
 /**
  * @generated from message memdb.v1.AddResponse
  */
-export type AddResponse = Message<"memdb.v1.AddResponse"> & {
+export type AddResponse = Message<'memdb.v1.AddResponse'> & {
   /**
    * @generated from field: sint64 sum = 1;
    */
@@ -503,13 +509,12 @@ export type AddResponse = Message<"memdb.v1.AddResponse"> & {
  * Describes the message memdb.v1.AddResponse.
  * Use `create(AddResponseSchema)` to create a new message.
  */
-export const AddResponseSchema: GenMessage<AddResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 14);
+export const AddResponseSchema: GenMessage<AddResponse> = /*@__PURE__*/ messageDesc(file_memdb, 14);
 
 /**
  * @generated from message memdb.v1.ScanRequest
  */
-export type ScanRequest = Message<"memdb.v1.ScanRequest"> & {
+export type ScanRequest = Message<'memdb.v1.ScanRequest'> & {
   /**
    * Only keys that begin so.
    *
@@ -529,13 +534,12 @@ export type ScanRequest = Message<"memdb.v1.ScanRequest"> & {
  * Describes the message memdb.v1.ScanRequest.
  * Use `create(ScanRequestSchema)` to create a new message.
  */
-export const ScanRequestSchema: GenMessage<ScanRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 15);
+export const ScanRequestSchema: GenMessage<ScanRequest> = /*@__PURE__*/ messageDesc(file_memdb, 15);
 
 /**
  * @generated from message memdb.v1.ScanResponse
  */
-export type ScanResponse = Message<"memdb.v1.ScanResponse"> & {
+export type ScanResponse = Message<'memdb.v1.ScanResponse'> & {
   /**
    * @generated from field: repeated bytes keys = 1;
    */
@@ -553,13 +557,12 @@ export type ScanResponse = Message<"memdb.v1.ScanResponse"> & {
  * Describes the message memdb.v1.ScanResponse.
  * Use `create(ScanResponseSchema)` to create a new message.
  */
-export const ScanResponseSchema: GenMessage<ScanResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 16);
+export const ScanResponseSchema: GenMessage<ScanResponse> = /*@__PURE__*/ messageDesc(file_memdb, 16);
 
 /**
  * @generated from message memdb.v1.RangeRequest
  */
-export type RangeRequest = Message<"memdb.v1.RangeRequest"> & {
+export type RangeRequest = Message<'memdb.v1.RangeRequest'> & {
   /**
    * Only keys that begin so.
    *
@@ -621,13 +624,12 @@ export type RangeRequest = Message<"memdb.v1.RangeRequest"> & {
  * Describes the message memdb.v1.RangeRequest.
  * Use `create(RangeRequestSchema)` to create a new message.
  */
-export const RangeRequestSchema: GenMessage<RangeRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 17);
+export const RangeRequestSchema: GenMessage<RangeRequest> = /*@__PURE__*/ messageDesc(file_memdb, 17);
 
 /**
  * @generated from message memdb.v1.RangeRow
  */
-export type RangeRow = Message<"memdb.v1.RangeRow"> & {
+export type RangeRow = Message<'memdb.v1.RangeRow'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -657,13 +659,12 @@ export type RangeRow = Message<"memdb.v1.RangeRow"> & {
  * Describes the message memdb.v1.RangeRow.
  * Use `create(RangeRowSchema)` to create a new message.
  */
-export const RangeRowSchema: GenMessage<RangeRow> = /*@__PURE__*/
-  messageDesc(file_memdb, 18);
+export const RangeRowSchema: GenMessage<RangeRow> = /*@__PURE__*/ messageDesc(file_memdb, 18);
 
 /**
  * @generated from message memdb.v1.RangeResponse
  */
-export type RangeResponse = Message<"memdb.v1.RangeResponse"> & {
+export type RangeResponse = Message<'memdb.v1.RangeResponse'> & {
   /**
    * Fewer than the limit if they are large or take long.
    *
@@ -683,13 +684,12 @@ export type RangeResponse = Message<"memdb.v1.RangeResponse"> & {
  * Describes the message memdb.v1.RangeResponse.
  * Use `create(RangeResponseSchema)` to create a new message.
  */
-export const RangeResponseSchema: GenMessage<RangeResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 19);
+export const RangeResponseSchema: GenMessage<RangeResponse> = /*@__PURE__*/ messageDesc(file_memdb, 19);
 
 /**
  * @generated from message memdb.v1.WatchRequest
  */
-export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
+export type WatchRequest = Message<'memdb.v1.WatchRequest'> & {
   /**
    * Only keys that begin so.
    *
@@ -723,13 +723,12 @@ export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
  * Describes the message memdb.v1.WatchRequest.
  * Use `create(WatchRequestSchema)` to create a new message.
  */
-export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 20);
+export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/ messageDesc(file_memdb, 20);
 
 /**
  * @generated from message memdb.v1.WatchResponse
  */
-export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
+export type WatchResponse = Message<'memdb.v1.WatchResponse'> & {
   /**
    * @generated from field: memdb.v1.WatchResponse.Kind kind = 1;
    */
@@ -774,8 +773,7 @@ export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
  * Describes the message memdb.v1.WatchResponse.
  * Use `create(WatchResponseSchema)` to create a new message.
  */
-export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 21);
+export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/ messageDesc(file_memdb, 21);
 
 /**
  * @generated from enum memdb.v1.WatchResponse.Kind
@@ -830,13 +828,12 @@ export type WatchResponse_Kind = (typeof WatchResponse_Kind)[keyof typeof WatchR
 /**
  * Describes the enum memdb.v1.WatchResponse.Kind.
  */
-export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__*/
-  enumDesc(file_memdb, 21, 0);
+export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__*/ enumDesc(file_memdb, 21, 0);
 
 /**
  * @generated from message memdb.v1.Failure
  */
-export type Failure = Message<"memdb.v1.Failure"> & {
+export type Failure = Message<'memdb.v1.Failure'> & {
   /**
    * As in "value-too-large"; protocol/PROTOCOL.md#error-codes and docs/reference/manager.md list them.
    *
@@ -861,13 +858,12 @@ export type Failure = Message<"memdb.v1.Failure"> & {
  * Describes the message memdb.v1.Failure.
  * Use `create(FailureSchema)` to create a new message.
  */
-export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_memdb, 22);
+export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/ messageDesc(file_memdb, 22);
 
 /**
  * @generated from message memdb.v1.QuorumGetRequest
  */
-export type QuorumGetRequest = Message<"memdb.v1.QuorumGetRequest"> & {
+export type QuorumGetRequest = Message<'memdb.v1.QuorumGetRequest'> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -878,32 +874,34 @@ export type QuorumGetRequest = Message<"memdb.v1.QuorumGetRequest"> & {
    *
    * @generated from oneof memdb.v1.QuorumGetRequest.required
    */
-  required: {
-    /**
-     * @generated from field: uint32 replies = 2;
-     */
-    value: number;
-    case: "replies";
-  } | {
-    /**
-     * @generated from field: bool all = 3;
-     */
-    value: boolean;
-    case: "all";
-  } | { case: undefined; value?: undefined };
+  required:
+    | {
+        /**
+         * @generated from field: uint32 replies = 2;
+         */
+        value: number;
+        case: 'replies';
+      }
+    | {
+        /**
+         * @generated from field: bool all = 3;
+         */
+        value: boolean;
+        case: 'all';
+      }
+    | { case: undefined; value?: undefined };
 };
 
 /**
  * Describes the message memdb.v1.QuorumGetRequest.
  * Use `create(QuorumGetRequestSchema)` to create a new message.
  */
-export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 23);
+export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/ messageDesc(file_memdb, 23);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse
  */
-export type QuorumGetResponse = Message<"memdb.v1.QuorumGetResponse"> & {
+export type QuorumGetResponse = Message<'memdb.v1.QuorumGetResponse'> & {
   /**
    * The newest version. Absent when the key has no value.
    *
@@ -938,13 +936,12 @@ export type QuorumGetResponse = Message<"memdb.v1.QuorumGetResponse"> & {
  * Describes the message memdb.v1.QuorumGetResponse.
  * Use `create(QuorumGetResponseSchema)` to create a new message.
  */
-export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 24);
+export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/ messageDesc(file_memdb, 24);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse.Response
  */
-export type QuorumGetResponse_Response = Message<"memdb.v1.QuorumGetResponse.Response"> & {
+export type QuorumGetResponse_Response = Message<'memdb.v1.QuorumGetResponse.Response'> & {
   /**
    * @generated from field: uint32 node = 1;
    */
@@ -972,13 +969,14 @@ export type QuorumGetResponse_Response = Message<"memdb.v1.QuorumGetResponse.Res
  * Describes the message memdb.v1.QuorumGetResponse.Response.
  * Use `create(QuorumGetResponse_ResponseSchema)` to create a new message.
  */
-export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> = /*@__PURE__*/
+export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> =
+  /*@__PURE__*/
   messageDesc(file_memdb, 24, 0);
 
 /**
  * @generated from message memdb.v1.GetCounterRequest
  */
-export type GetCounterRequest = Message<"memdb.v1.GetCounterRequest"> & {
+export type GetCounterRequest = Message<'memdb.v1.GetCounterRequest'> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -994,13 +992,12 @@ export type GetCounterRequest = Message<"memdb.v1.GetCounterRequest"> & {
  * Describes the message memdb.v1.GetCounterRequest.
  * Use `create(GetCounterRequestSchema)` to create a new message.
  */
-export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 25);
+export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/ messageDesc(file_memdb, 25);
 
 /**
  * @generated from message memdb.v1.GetCounterResponse
  */
-export type GetCounterResponse = Message<"memdb.v1.GetCounterResponse"> & {
+export type GetCounterResponse = Message<'memdb.v1.GetCounterResponse'> & {
   /**
    * @generated from field: sint64 value = 1;
    */
@@ -1011,13 +1008,12 @@ export type GetCounterResponse = Message<"memdb.v1.GetCounterResponse"> & {
  * Describes the message memdb.v1.GetCounterResponse.
  * Use `create(GetCounterResponseSchema)` to create a new message.
  */
-export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 26);
+export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/ messageDesc(file_memdb, 26);
 
 /**
  * @generated from message memdb.v1.AddToCounterRequest
  */
-export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
+export type AddToCounterRequest = Message<'memdb.v1.AddToCounterRequest'> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -1048,7 +1044,7 @@ export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
   expiresAt?: Timestamp | undefined;
 
   /**
-   * Equal calls with the same key count at most once within ten minutes at the same manager.
+   * Equal calls with the same key count once within ten minutes, at any manager.
    *
    * @generated from field: string idempotency_key = 6;
    */
@@ -1059,15 +1055,14 @@ export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
  * Describes the message memdb.v1.AddToCounterRequest.
  * Use `create(AddToCounterRequestSchema)` to create a new message.
  */
-export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 27);
+export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/ messageDesc(file_memdb, 27);
 
 /**
  * @generated from message memdb.v1.AddToCounterResponse
  */
-export type AddToCounterResponse = Message<"memdb.v1.AddToCounterResponse"> & {
+export type AddToCounterResponse = Message<'memdb.v1.AddToCounterResponse'> & {
   /**
-   * The sum of the serial adds. Present only at consistency serial.
+   * The counter's value after the add. Absent at consistency one.
    *
    * @generated from field: optional sint64 sum = 1;
    */
@@ -1078,13 +1073,12 @@ export type AddToCounterResponse = Message<"memdb.v1.AddToCounterResponse"> & {
  * Describes the message memdb.v1.AddToCounterResponse.
  * Use `create(AddToCounterResponseSchema)` to create a new message.
  */
-export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 28);
+export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/ messageDesc(file_memdb, 28);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterRequest
  */
-export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> & {
+export type TryAddToCounterRequest = Message<'memdb.v1.TryAddToCounterRequest'> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -1098,7 +1092,7 @@ export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> 
   amount?: bigint | undefined;
 
   /**
-   * The most that the serial adds may sum to. It is required.
+   * The most that the counter may reach. It is required.
    *
    * @generated from field: optional sint64 max = 3;
    */
@@ -1117,7 +1111,7 @@ export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> 
   expiresAt?: Timestamp | undefined;
 
   /**
-   * Equal calls with the same key count at most once, and get the same answer, within ten minutes at the same manager.
+   * Equal calls with the same key count at most once, and get the same answer, within ten minutes, at any manager.
    *
    * @generated from field: string idempotency_key = 6;
    */
@@ -1128,13 +1122,14 @@ export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> 
  * Describes the message memdb.v1.TryAddToCounterRequest.
  * Use `create(TryAddToCounterRequestSchema)` to create a new message.
  */
-export const TryAddToCounterRequestSchema: GenMessage<TryAddToCounterRequest> = /*@__PURE__*/
+export const TryAddToCounterRequestSchema: GenMessage<TryAddToCounterRequest> =
+  /*@__PURE__*/
   messageDesc(file_memdb, 29);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterResponse
  */
-export type TryAddToCounterResponse = Message<"memdb.v1.TryAddToCounterResponse"> & {
+export type TryAddToCounterResponse = Message<'memdb.v1.TryAddToCounterResponse'> & {
   /**
    * False if the amount did not fit. Nothing was counted then.
    *
@@ -1161,13 +1156,14 @@ export type TryAddToCounterResponse = Message<"memdb.v1.TryAddToCounterResponse"
  * Describes the message memdb.v1.TryAddToCounterResponse.
  * Use `create(TryAddToCounterResponseSchema)` to create a new message.
  */
-export const TryAddToCounterResponseSchema: GenMessage<TryAddToCounterResponse> = /*@__PURE__*/
+export const TryAddToCounterResponseSchema: GenMessage<TryAddToCounterResponse> =
+  /*@__PURE__*/
   messageDesc(file_memdb, 30);
 
 /**
  * @generated from message memdb.v1.DeleteCounterRequest
  */
-export type DeleteCounterRequest = Message<"memdb.v1.DeleteCounterRequest"> & {
+export type DeleteCounterRequest = Message<'memdb.v1.DeleteCounterRequest'> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -1178,21 +1174,18 @@ export type DeleteCounterRequest = Message<"memdb.v1.DeleteCounterRequest"> & {
  * Describes the message memdb.v1.DeleteCounterRequest.
  * Use `create(DeleteCounterRequestSchema)` to create a new message.
  */
-export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 31);
+export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/ messageDesc(file_memdb, 31);
 
 /**
  * @generated from message memdb.v1.DeleteCounterResponse
  */
-export type DeleteCounterResponse = Message<"memdb.v1.DeleteCounterResponse"> & {
-};
+export type DeleteCounterResponse = Message<'memdb.v1.DeleteCounterResponse'> & {};
 
 /**
  * Describes the message memdb.v1.DeleteCounterResponse.
  * Use `create(DeleteCounterResponseSchema)` to create a new message.
  */
-export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 32);
+export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/ messageDesc(file_memdb, 32);
 
 /**
  * How many replicas answer before the call does.
@@ -1240,8 +1233,7 @@ export type Consistency = (typeof Consistency)[keyof typeof Consistency] | Unkno
 /**
  * Describes the enum memdb.v1.Consistency.
  */
-export const ConsistencySchema: GenEnum<Consistency> = /*@__PURE__*/
-  enumDesc(file_memdb, 0);
+export const ConsistencySchema: GenEnum<Consistency> = /*@__PURE__*/ enumDesc(file_memdb, 0);
 
 /**
  * What became of a call that failed.
@@ -1279,8 +1271,7 @@ export type Outcome = (typeof Outcome)[keyof typeof Outcome] | UnknownEnum;
 /**
  * Describes the enum memdb.v1.Outcome.
  */
-export const OutcomeSchema: GenEnum<Outcome> = /*@__PURE__*/
-  enumDesc(file_memdb, 1);
+export const OutcomeSchema: GenEnum<Outcome> = /*@__PURE__*/ enumDesc(file_memdb, 1);
 
 /**
  * Every call but those of grpc.health.v1 and of server reflection wants the metadata `authorization: Bearer TOKEN`.
@@ -1295,150 +1286,148 @@ export const KeyValue: GenService<{
    * @generated from rpc memdb.v1.KeyValue.Get
    */
   get: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof GetRequestSchema;
     output: typeof GetResponseSchema;
-  },
+  };
   /**
    * Stores a value.
    *
    * @generated from rpc memdb.v1.KeyValue.Set
    */
   set: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof SetRequestSchema;
     output: typeof SetResponseSchema;
-  },
+  };
   /**
    * Deletes a key; deleting what is absent is no error.
    *
    * @generated from rpc memdb.v1.KeyValue.Delete
    */
   delete: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof DeleteRequestSchema;
     output: typeof DeleteResponseSchema;
-  },
+  };
   /**
    * Changes a key in one step, if a condition holds, and tells what it held before. Linearizable, and made once.
    *
    * @generated from rpc memdb.v1.KeyValue.Change
    */
   change: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof ChangeRequestSchema;
     output: typeof ChangeResponseSchema;
-  },
+  };
   /**
    * The values of up to 1,000 keys. It fails if one of them does.
    *
    * @generated from rpc memdb.v1.KeyValue.GetMany
    */
   getMany: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof GetManyRequestSchema;
     output: typeof GetManyResponseSchema;
-  },
+  };
   /**
    * Stores up to 1,000 values, not atomically. It fails if one of them does, with an unknown outcome if any may be stored.
    *
    * @generated from rpc memdb.v1.KeyValue.SetMany
    */
   setMany: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof SetManyRequestSchema;
     output: typeof SetManyResponseSchema;
-  },
+  };
   /**
    * Adds to a value that is a whole number in decimal digits; an absent one counts as 0. Linearizable.
    *
    * @generated from rpc memdb.v1.KeyValue.Add
    */
   add: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof AddRequestSchema;
     output: typeof AddResponseSchema;
-  },
+  };
   /**
    * The newest version of a key, and the answer of each replica.
    *
    * @generated from rpc memdb.v1.KeyValue.QuorumGet
    */
   quorumGet: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof QuorumGetRequestSchema;
     output: typeof QuorumGetResponseSchema;
-  },
+  };
   /**
    * The value of a counter; 0 if it does not exist. A counter has nothing to do with a key of its name.
    *
    * @generated from rpc memdb.v1.KeyValue.GetCounter
    */
   getCounter: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof GetCounterRequestSchema;
     output: typeof GetCounterResponseSchema;
-  },
+  };
   /**
    * Adds to a counter, for ever or until an expiry.
    *
    * @generated from rpc memdb.v1.KeyValue.AddToCounter
    */
   addToCounter: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof AddToCounterRequestSchema;
     output: typeof AddToCounterResponseSchema;
-  },
+  };
   /**
    * Adds to a counter unless its serial adds would pass a maximum: a rate limiter with a ttl, and a quota without.
    *
    * @generated from rpc memdb.v1.KeyValue.TryAddToCounter
    */
   tryAddToCounter: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof TryAddToCounterRequestSchema;
     output: typeof TryAddToCounterResponseSchema;
-  },
+  };
   /**
    * Removes all adds of a counter.
    *
    * @generated from rpc memdb.v1.KeyValue.DeleteCounter
    */
   deleteCounter: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof DeleteCounterRequestSchema;
     output: typeof DeleteCounterResponseSchema;
-  },
+  };
   /**
    * A page of keys, in no particular order.
    *
    * @generated from rpc memdb.v1.KeyValue.Scan
    */
   scan: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof ScanRequestSchema;
     output: typeof ScanResponseSchema;
-  },
+  };
   /**
    * A page of keys in the order of their bytes, with their values.
    *
    * @generated from rpc memdb.v1.KeyValue.Range
    */
   range: {
-    methodKind: "unary";
+    methodKind: 'unary';
     input: typeof RangeRequestSchema;
     output: typeof RangeResponseSchema;
-  },
+  };
   /**
    * The keys that there are, and then each change. It never ends without an error: call it again with the last token.
    *
    * @generated from rpc memdb.v1.KeyValue.Watch
    */
   watch: {
-    methodKind: "server_streaming";
+    methodKind: 'server_streaming';
     input: typeof WatchRequestSchema;
     output: typeof WatchResponseSchema;
-  },
-}> = /*@__PURE__*/
-  serviceDesc(file_memdb, 0);
-
+  };
+}> = /*@__PURE__*/ serviceDesc(file_memdb, 0);
