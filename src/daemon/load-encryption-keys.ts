@@ -13,15 +13,17 @@ import { CliError } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { shellWord } from '../terminal/text-table.js';
 
+export interface LoadedEncryptionKeys {
+  readonly keys: EncryptionKeys;
+  readonly warnings: readonly string[];
+}
+
 /** Reads the key file that the configuration names, if any. Throws `ConfigError` with advice. */
-export function loadEncryptionKeys(
-  { storage, node }: MemDbConfig,
-  io: CliIo,
-): { readonly keys: EncryptionKeys; readonly warnings: readonly string[] } {
+export function loadEncryptionKeys({ storage, node }: MemDbConfig, io: CliIo): LoadedEncryptionKeys {
   const path = storage.encryptionKeyFile;
   if (path === undefined) return { keys: NO_ENCRYPTION_KEYS, warnings: [] };
   const keys = parseEncryptionKeys(path, readKeyFile(path, io));
-  const warnings: string[] = [];
+  const warnings = keys.doubt === undefined ? [] : [keys.doubt];
   // systemd opens a credential to the service by an access control list, which looks like a right of the group.
   const credentials = io.environment.CREDENTIALS_DIRECTORY;
   if (isReadableByOthers(path) && !(credentials && path.startsWith(`${credentials}/`)))

@@ -23,6 +23,8 @@ export interface EncryptionKeys {
   readonly all: readonly EncryptionKey[];
   /** For messages: the key file or, if there is none, the setting or option that would name it. */
   readonly source: string;
+  /** Set if the first line may be a placeholder; it says why. A log that is stored so already goes on, and no other becomes so. */
+  readonly doubt?: string;
 }
 
 export function encryptionKeyOf(secret: Uint8Array): EncryptionKey {

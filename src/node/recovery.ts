@@ -7,7 +7,7 @@ import { HeldReplies } from '../requests/held-replies.js';
 import { OperationLog } from '../requests/operation-log.js';
 import { Replies } from '../requests/replies.js';
 import { convertLog } from '../storage/encryption/convert-log.js';
-import { listStoredFiles } from '../storage/encryption/stored-files.js';
+import { requireUsableKeys } from '../storage/encryption/stored-files.js';
 import { Store } from '../storage/store.js';
 import { type Identity, loadIdentityForRun } from './identity.js';
 import { freeBytesOf } from './limit-readings.js';
@@ -50,7 +50,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
   const { disk, random, telemetry, timers, clock, onFatal, encryptionKeys = NO_ENCRYPTION_KEYS } = options;
   const { storage, cluster } = options.config;
   // Even the lock changes files, and a start without the right key must change none.
-  if (disk !== undefined) listStoredFiles(disk, encryptionKeys);
+  if (disk !== undefined) requireUsableKeys(disk, encryptionKeys);
   const unsure = disk?.lock();
   if (unsure !== undefined) telemetry.log('warn', 'lock-unsure', { message: unsure });
   const identity = loadIdentityForRun(disk, random, options.part);

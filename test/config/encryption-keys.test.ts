@@ -3,7 +3,9 @@ import { ConfigError } from '../../src/config/config-error.js';
 import { formatEncryptionKey, parseEncryptionKeys } from '../../src/config/encryption-keys.js';
 import { encryptionKeyOf } from '../../src/model/file-cipher.js';
 
-const [ONE, OTHER] = [0xfb, 0x17].map((byte) => encryptionKeyOf(new Uint8Array(32).fill(byte)));
+const [ONE, OTHER] = [0xfb, 0x17].map((byte) =>
+  encryptionKeyOf(Uint8Array.from({ length: 32 }, (_, at) => (at < 2 ? byte : byte + 37 * at))),
+);
 const hex = Buffer.from(ONE.secret).toString('hex');
 const parse = (text: string | Buffer) => parseEncryptionKeys('my.key', Buffer.from(text));
 
@@ -25,14 +27,26 @@ test('a key file is read as people save it', (t) => {
 
 test('the first line of a key file writes, and the others read', (t) => {
   t.like(parse(formatEncryptionKey(OTHER) + hex), { current: OTHER, all: [OTHER, ONE] });
-  t.like(parse(`# off\nNone\r\n${hex}`), { current: undefined, all: [ONE] });
+  t.like(parse(`# off\nturn-encryption-off\r\n${hex}`), { current: undefined, all: [ONE] });
   t.like(parse(`${hex}\nnone`), { current: ONE, all: [ONE] });
+});
+
+test('a first line that a tool may have printed by accident, or that is not random, is in doubt', (t) => {
+  const phrase = 'Please-replace-this-with-your-very-own-data';
+  for (const line of ['none', 'None', '0'.repeat(64), 'deadbeef'.repeat(8), phrase]) {
+    t.regex(`${parse(`${line}\n${hex}`).doubt}`, /^my\.key begins with ("none"|a placeholder)/);
+    t.is(parse(`${hex}\n${line}`).doubt, undefined);
+  }
+  t.is(parse('turn-encryption-off').doubt, undefined);
 });
 
 test('a malformed or empty key file is refused, and the message does not quote it', (t) => {
   for (const line of [hex.slice(1), hex.slice(0, 43), `${hex}0`, hex + hex, `key = "${hex}"`, 'fbfb horse battery']) {
     const { message } = t.throws(() => parse(`# a comment\n${line}\n${hex}`), { instanceOf: ConfigError });
-    t.regex(message, /^my\.key: line 2 is neither "none" nor an encryption key.*memdb keygen --encryption/);
+    t.regex(
+      message,
+      /^my\.key: line 2 is neither "turn-encryption-off" nor an encryption key.*memdb keygen --encryption/,
+    );
     t.notRegex(message, /fbfb/);
   }
   t.throws(() => parse(Buffer.from(ONE.secret)), { message: /line 1 is neither/ });

@@ -23,7 +23,7 @@ test("the unit's lines for a credential give a node its key, without a warning a
   const load = (own: CliIo['environment']) =>
     loadEncryptionKeys(config, { readFile: (file) => readFileSync(file), environment: own } as Partial<CliIo> as CliIo);
   const { keys, warnings } = load({ CREDENTIALS_DIRECTORY: directory });
-  t.deepEqual(keys.current?.secret, Buffer.alloc(32, 0xab));
+  t.deepEqual(keys.current?.secret, new Uint8Array(32).fill(0xab));
   t.notRegex(warnings.join(), /other users/);
   t.regex(load({}).warnings.join(), /other users/);
 });

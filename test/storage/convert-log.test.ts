@@ -1,6 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
 import type { EncryptionKey, EncryptionKeys } from '../../src/model/file-cipher.js';
 import { convertLog } from '../../src/storage/encryption/convert-log.js';
+import { requireUsableKeys } from '../../src/storage/encryption/stored-files.js';
 import { END_NOTE_PATH } from '../../src/storage/log/end-note.js';
 import { isManifestMarked, MANIFEST_PATH } from '../../src/storage/log/manifest.js';
 import { checkOlderReleaseRefuses, convertUntilCrash } from '../harness/simulator/faults/key-changes.js';
@@ -106,19 +107,40 @@ test('an encrypted log without its manifest is damaged, whether encryption stays
     t.throws(() => openWith(world, keys), { code: 'corrupt' });
 });
 
-test('a conversion needs room for one file, and loses nothing without it', (t) => {
+test('a conversion needs room for one file, and changes nothing without it', (t) => {
   const world = filledLog(undefined);
   world.close();
   const { image } = world;
   const largest = Math.max(...image.paths().map((path) => image.file(path)?.size ?? 0));
   image.behaviour.capacityBytes = image.usedBytes() + largest - 1;
+  const contents = () => image.paths().map((path) => [path, `${image.file(path)?.content().subarray(0, 99)}`]);
+  const before = contents();
   t.like(
     t.throws(() => openWith(world, keyFile(ONE))),
     { kind: 'full' },
   );
-  image.behaviour.capacityBytes++;
+  t.deepEqual(contents(), before);
+  image.behaviour.capacityBytes += 64 * 1024 + 1;
   openWith(world, keyFile(ONE));
   checkWhole(t, world, ONE);
+});
+
+test('a doubtful first line converts no log and begins none, but a log that is stored so goes on', (t) => {
+  for (const [stored, other] of [
+    [ONE, undefined],
+    [undefined, ONE],
+  ]) {
+    const log = filledLog(stored);
+    log.crash({ powerLoss: false });
+    const disks = Object.fromEntries(['n1', 'new'].map((host) => [host, log.world.createPorts(host).disk]));
+    const start =
+      (host: string, ...lines: (EncryptionKey | undefined)[]) =>
+      () =>
+        requireUsableKeys(disks[host], { ...keyFile(...lines), doubt: 'it is doubtful' });
+    t.notThrows(start('n1', stored, other));
+    t.throws(start('n1', other, stored), { code: 'no-key', message: /doubtful/ });
+    t.throws(start('new', stored), { code: 'no-key', message: /doubtful/ });
+  }
 });
 
 test('a power cut that tears an append leaves the synced record whose last block it has encrypted again', (t) => {

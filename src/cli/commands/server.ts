@@ -11,7 +11,7 @@ import { missingTlsWarning, requireTlsOfNewNode } from '../../daemon/plain-ports
 import type { RunServerOptions } from '../../daemon/run-server.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { containerMemory } from '../../platform/process/container-memory.js';
-import { listStoredFiles } from '../../storage/encryption/stored-files.js';
+import { requireUsableKeys } from '../../storage/encryption/stored-files.js';
 import type { ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { collectRepeatedOption, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
@@ -88,7 +88,7 @@ async function checkConfig(loaded: LoadedConfig, context: CliContext): Promise<v
   // Without the setting, the key file may still reach the node, as a credential of its service.
   if (storage.encryptionKeyFile !== undefined) {
     for (const process of [1, ...extraProcessNumbers(node.dataDir)])
-      listStoredFiles(context.io.openDirectory(processDirectory(node.dataDir, process)), encryption.keys);
+      requireUsableKeys(context.io.openDirectory(processDirectory(node.dataDir, process)), encryption.keys);
   }
   const tls = loadNodeTls(loaded.config, context.io);
   requireTlsOfNewNode(loaded.config, context.io);

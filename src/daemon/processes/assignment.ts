@@ -5,6 +5,7 @@ import { addressOfProcess } from '../../config/processes.js';
 import type { LoadedSource } from '../../model/script-sources.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
 import type { TransferredSocket } from '../../platform/process/remote-calls.js';
+import type { LoadedEncryptionKeys } from '../load-encryption-keys.js';
 import type { SharedPort } from '../node-transports.js';
 import type { ReloadOutcome } from '../reload.js';
 
@@ -14,6 +15,8 @@ import type { ReloadOutcome } from '../reload.js';
 export interface ProcessAssignment {
   readonly config: MemDbConfig;
   readonly part: ServerPart;
+  /** As the server has read them at its start. The file may have gone or changed since. */
+  readonly encryption: LoadedEncryptionKeys;
   /** Warnings about the configuration. */
   readonly warnings: readonly string[];
   readonly lastReload: ReloadOutcome;

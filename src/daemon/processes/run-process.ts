@@ -45,6 +45,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
       version: context.version,
       supervised: {
         part: first.part,
+        encryption: first.encryption,
         listenRedis: { redis: ports.redis.listen, cluster: ports.cluster.listen },
         isRedisPortOpen: () => isRedisPortOpen,
         shareScript: async (script) => await supervisor.call('shareScript', script),

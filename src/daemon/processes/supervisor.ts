@@ -20,6 +20,7 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { RestartBackoff } from '../../terminal/restart-backoff.js';
 import type { StopRequest } from '../../terminal/stop-request.js';
 import { CertificateWatch } from '../certificate-watch.js';
+import { type LoadedEncryptionKeys, loadEncryptionKeys } from '../load-encryption-keys.js';
 import { loadNodeTls } from '../node-tls.js';
 import type { SharedPort } from '../node-transports.js';
 import { planReload, type ReloadOutcome, tryReload } from '../reload.js';
@@ -47,6 +48,7 @@ export class Supervisor {
   readonly #telemetry: JsonTelemetry;
   readonly #stop: StopRequest;
   readonly #warnings: readonly string[];
+  readonly #encryption: LoadedEncryptionKeys;
   /** The numbers of the processes whose data directory had a node identity when the supervisor started. */
   readonly #processesWithData: readonly number[];
   /**
@@ -76,6 +78,7 @@ export class Supervisor {
     this.#io = io;
     this.#config = loaded.config;
     this.#warnings = loaded.warnings;
+    this.#encryption = loadEncryptionKeys(loaded.config, io);
     this.#telemetry = new JsonTelemetry({ level: log.level, format: log.format });
     const parts = storage.durability === 'none' ? [] : [1, ...extraProcessNumbers(node.dataDir)];
     const uuids = parts.map((number) => this.#readNodeUuidOfProcess(number));
@@ -224,6 +227,7 @@ export class Supervisor {
       lastReload: this.#lastReload,
       config: configOfProcess(config, process, this.#processesWithData),
       part,
+      encryption: this.#encryption,
       warnings: this.#warnings,
     };
   }

@@ -22,10 +22,10 @@ export class DiskReserve {
     return this.#bytes >= RESERVE_BYTES;
   }
 
-  /** Frees space for a file of `bytes`. Returns false when the reserve is used up. */
-  release(bytes: number): boolean {
+  /** Frees space for a file of `bytes`. Returns false, and frees none, if the reserve and `freeBytes` together are too little. */
+  release(bytes: number, freeBytes: number): boolean {
     const size = this.#bytes;
-    if (size === 0) return false;
+    if (size === 0 || size + freeBytes < bytes) return false;
     withFile(this.#path, 'r+', (file) => {
       ftruncateSync(file, Math.max(0, size - bytes - FILE_OVERHEAD_BYTES));
       // A journaling file system reuses the blocks only after the truncation is synced.

@@ -61,3 +61,10 @@ export function listStoredFiles(disk: Disk, keys: EncryptionKeys): StoredFile[] 
     .filter((storedPath) => isSegmentPath(withoutSuffix(storedPath)))
     .map((storedPath) => storedFileAt(storedPath, keys));
 }
+
+/** Like `listStoredFiles`, for a node that is about to write. It also throws if a doubtful first line would take effect. */
+export function requireUsableKeys(disk: Disk, keys: EncryptionKeys): void {
+  const files = listStoredFiles(disk, keys);
+  if (keys.doubt !== undefined && (files.length === 0 || files.some(({ keyId }) => keyId !== keys.current?.id)))
+    throw new StorageError('no-key', keys.source, 0, `${keys.doubt}. Nothing was changed.`);
+}

@@ -13,6 +13,7 @@ import { connect } from '@memdb/client';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import test from 'ava';
 import { runMemDb } from './memdb-process.js';
+import { eventually } from './moving.js';
 import { prepare, start } from './single-node.js';
 
 /** The path, the time of the last change and the content of everything in a directory. */
@@ -72,6 +73,8 @@ test('a node encrypts its log, starts only with its key, and the tools read its 
   writeFileSync(keyFile, otherLine);
   await refused(new RegExp(`encrypted with key ${id}, and .*my\\.key has only key`), ...serve);
   await refused(/has only key/, ...serve, '--check-config');
+  writeFileSync(keyFile, `None\n${line}`);
+  await refused(/my\.key begins with "none"/, ...serve);
   writeFileSync(keyFile, line.slice(1));
   await refused(/my\.key: line 1 is neither/, ...serve);
   rmSync(keyFile);
@@ -90,4 +93,28 @@ test('a node encrypts its log, starts only with its key, and the tools read its 
   t.regex((await memdb('log', 'dump', segment, ...withKey)).text, /canary-name.* = .*canary-value/);
   t.regex((await memdb(...salvage, ...withKey)).text, /of node 1 saved.*saved is not encrypted/s);
   t.true(stateOf(join(directory, 'saved')).join().includes('canary-value'));
+});
+
+test('a process that dies returns with the keys of its server, although the key file has gone', async (t) => {
+  const node = await prepare(t);
+  const keyFile = join(node.directory, 'my.key');
+  writeFileSync(keyFile, (await runMemDb(t, ['keygen', '--encryption'], node)).stdout, { mode: 0o600 });
+  const settings = ['node.processes=2', `storage.encryption_key_file=${keyFile}`];
+  const server = await start(
+    t,
+    node,
+    settings.flatMap((one) => ['--set', one]),
+  );
+  await using db = await connect(node.url, { timeoutMs: 60_000 });
+  const keys = Array.from({ length: 50 }, (_, at) => `key${at}`);
+  await db.setMany(keys.map((key) => [key, key]));
+  rmSync(keyFile);
+  const children = readFileSync(`/proc/${server.pid}/task/${server.pid}/children`, 'utf8').trim().split(' ');
+  process.kill(Number(children.at(-1)), 'SIGKILL');
+  await server.logged('process-died');
+  await eventually(async () => (await db.getMany(keys).catch(() => undefined)) !== undefined);
+  t.deepEqual(
+    (await db.getMany(keys)).map(({ value }) => value),
+    keys,
+  );
 });

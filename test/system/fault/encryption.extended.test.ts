@@ -161,7 +161,7 @@ test('three nodes turn encryption on, rotate the key and turn it off under load,
   checkNothingShows();
   await changeKeys(second + first, onAll(second));
   checkNothingShows();
-  await changeKeys(`none\n${second}`, /^(?!.*encrypt)/s);
+  await changeKeys(`turn-encryption-off\n${second}`, /^(?!.*encrypt)/s);
   // The search does find what is there.
   for (const door of DOORS) t.notDeepEqual(withText(filesIn(data), name(door)), [], door);
 

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, MemDbError } from '@memdb/client';
@@ -139,12 +140,12 @@ async function checkEncryptionAndBack(t: ExecutionContext, checkout: string): Pr
     Object.assign(environment, { MEMDB_STORAGE_ENCRYPTION_KEY_FILE: keyFile, MEMDB_CLUSTER_FORMAT: format });
     return node.launch();
   };
-  const key = '5a'.repeat(32);
+  const key = randomBytes(32).toString('hex');
   await (await launchWith(key)).logged('serving');
   const { code, stderr } = await (await launchWith(undefined)).ended;
   t.is(code, 1);
   t.regex(stderr, /MANIFEST has format 4/);
-  await (await launchWith(`none\n${key}`)).logged('serving');
+  await (await launchWith(`turn-encryption-off\n${key}`)).logged('serving');
   await (await launchWith(undefined)).logged('serving');
   t.deepEqual(await readEveryKind(await cluster.connect({ timeoutMs: 20_000 })), EVERY_KIND);
 }

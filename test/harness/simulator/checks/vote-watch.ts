@@ -16,6 +16,7 @@ import type { BrokenPromises } from './broken-promise.js';
 import { keyOfBytes } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import { isRedisKey } from './redis-history.js';
+import { isRestoredKey } from './restored-keys.js';
 
 /** Prefix for the names of counters. No key of any load begins with it. */
 export const COUNTER = 'counter ';
@@ -78,8 +79,15 @@ export class VoteWatch {
   onSynced(key: string, proposal: SerialState): void {
     const { content, value, stamp } = proposal;
     const text = Buffer.from(value).toString();
-    // The values of counters, of Redis keys and of roots are not unique.
-    if (content !== SerialContent.value || text === '' || key.startsWith(COUNTER) || isRedisKey(key)) return;
+    // The values of counters, of Redis keys, of restored keys and of roots are not unique.
+    if (
+      content !== SerialContent.value ||
+      text === '' ||
+      key.startsWith(COUNTER) ||
+      isRedisKey(key) ||
+      isRestoredKey(key)
+    )
+      return;
     if (proposal.hasRoot === true || !this.isDecided(key, proposal)) return;
     const known = this.#decided.get(text) ?? stamp;
     this.#decided.set(text, known);
