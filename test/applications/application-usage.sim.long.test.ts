@@ -34,27 +34,26 @@ staged('idle applications add nothing to the reports of a busy one', { nodes: 4,
   t.true(alone > 0 && among < 1.5 * alone, `${among} and ${alone}`);
 });
 
-for (const format of [6, 7])
-  staged(
-    `in format ${format} all nodes come to know the same use, after lost reports and a restart`,
-    { nodes: 5, partitions: 16, formats: new Map([1, 2, 3, 4, 5].map((at) => [`n${at}`, format])) },
-    async (t, stage) => {
-      const { world, cluster } = stage;
-      const db = await createApplication(stage, 'shop', SETTINGS);
-      const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
-      await db.setMany(keys.map((key) => [key, VALUE]));
-      await db.atomic().set('k', VALUE);
-      await stage.pause(500);
-      t.is(usesOf(stage, 'shop').length, 1);
-      t.true(usedAt(stage, 'n1', 'shop') > 41 * VALUE.length);
-      cluster.crash('n5');
-      for (const name of ['n2', 'n3']) world.cut('n1', name);
-      await stage.pause(6000);
-      await Promise.allSettled(keys.slice(10).map((key) => db.set(key, 'v')));
-      world.heal();
-      cluster.start(['n5']);
-      await stage.pause(12_000);
-      t.is(usesOf(stage, 'shop').length, 1);
-      t.true(usedAt(stage, 'n5', 'shop') < 30 * VALUE.length);
-    },
-  );
+staged(
+  `all nodes come to know the same use, after lost reports and a restart`,
+  { nodes: 5, partitions: 16 },
+  async (t, stage) => {
+    const { world, cluster } = stage;
+    const db = await createApplication(stage, 'shop', SETTINGS);
+    const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
+    await db.setMany(keys.map((key) => [key, VALUE]));
+    await db.atomic().set('k', VALUE);
+    await stage.pause(500);
+    t.is(usesOf(stage, 'shop').length, 1);
+    t.true(usedAt(stage, 'n1', 'shop') > 41 * VALUE.length);
+    cluster.crash('n5');
+    for (const name of ['n2', 'n3']) world.cut('n1', name);
+    await stage.pause(6000);
+    await Promise.allSettled(keys.slice(10).map((key) => db.set(key, 'v')));
+    world.heal();
+    cluster.start(['n5']);
+    await stage.pause(12_000);
+    t.is(usesOf(stage, 'shop').length, 1);
+    t.true(usedAt(stage, 'n5', 'shop') < 30 * VALUE.length);
+  },
+);

@@ -91,22 +91,20 @@ test('a merge into an atomic database keeps a key that a client writes after it 
   t.deepEqual(await stage.contents(18), { ...ALL, 'shop:1': 'its own', 'shop:list': 1 });
 });
 
-for (const format of [3, 5]) {
-  test(`in format ${format}, a database that gets a key after it was found empty is neither flushed nor locked`, async (t) => {
-    const [from, stage] = [await backedUp(18), new BackupStage(2, { formats: new Map([['n1', format]]) })];
-    const client = intercepted(
-      stage.db,
-      (names) => names.includes('memdb.versions') && stage.call(18, 'set', 'job', 'new'),
-    );
-    const options = { ...part({ database: 18 }), target: from.target() };
-    await t.throwsAsync(stage.restore({ ...options, client }), { code: 'cluster-not-empty' });
-    t.deepEqual(await stage.contents(18), { job: 'new' });
-    t.like(await stage.restore({ target: from.target(), existing: 'merge' }), { databasesKept: [18] });
-    await stage.run(18, 'flushdb');
-    await stage.restore(options);
-    t.deepEqual(await stage.contents(18), ALL);
-  });
-}
+test('a database that gets a key after it was found empty is neither flushed nor locked', async (t) => {
+  const [from, stage] = [await backedUp(18), new BackupStage(2)];
+  const client = intercepted(
+    stage.db,
+    (names) => names.includes('memdb.versions') && stage.call(18, 'set', 'job', 'new'),
+  );
+  const options = { ...part({ database: 18 }), target: from.target() };
+  await t.throwsAsync(stage.restore({ ...options, client }), { code: 'cluster-not-empty' });
+  t.deepEqual(await stage.contents(18), { job: 'new' });
+  t.like(await stage.restore({ target: from.target(), existing: 'merge' }), { databasesKept: [18] });
+  await stage.run(18, 'flushdb');
+  await stage.restore(options);
+  t.deepEqual(await stage.contents(18), ALL);
+});
 
 test('a merge completes the interrupted restore of one database', async (t) => {
   const stage = await backedUp(18);

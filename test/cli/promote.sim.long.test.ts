@@ -188,16 +188,6 @@ for (const seed of [9, 11, 984162270, 1374804867])
     t.deepEqual((await simulatePromotions({ seed })).broken, []);
   });
 
-test.serial('promote says that it lacks the backlog while the format is that of release 0.6.0', async (t) => {
-  for (const format of [6, 7]) {
-    const formats = new Map(['n1', 'n2', 'n3'].map((name) => [name, format]));
-    const { memdb, cluster, world } = running({ nodes: 3, formats }, false);
-    for (const name of ['n2', 'n3']) cluster.crash(name);
-    world.run(world.nowMs + 2000);
-    t.is(/Older writes too/.test((await memdb('promote', '--dry-run')).text), format === 6);
-  }
-});
-
 for (const restarts of [false, true])
   test.serial(
     `promote counts the backlog of a home that still answered${restarts ? ', and had restarted' : ''}`,

@@ -3,19 +3,13 @@ import test from 'ava';
 import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
 import { Applications, warningsOf } from '../../src/provisioning/applications.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import { scattered, unordered } from '../harness/support/old-placements.js';
 import { crowdingApplications } from '../provisioning/staged-applications.js';
 import { running } from './simulated-cli.js';
 
 test('an upgraded cluster keeps its placement until memdb rebalance, which goes on after an abort', async (t) => {
-  const formats = new Map([['n6', 5]]);
-  const { world, cluster, memdb, lostKeys } = running({ nodes: 6, partitions: 32, formats }, false);
+  const { world, cluster, memdb, lostKeys } = running({ nodes: 6, partitions: 32 }, false, undefined, scattered);
   const before = cluster.topology?.owners;
-  t.regex((await memdb('rebalance', '--yes')).text, /needs cluster format 6/);
-  formats.clear();
-  cluster.crash('n6', {});
-  cluster.start(['n6']);
-  cluster.awaitReady();
-  world.runUntil(() => cluster.names.every((name) => cluster.node(name).topology?.epoch === 2), world.nowMs + 20_000);
   t.regex((await memdb('nodes')).text, /not in copysets; memdb rebalance/);
   const unconfirmed = await memdb('rebalance');
   t.is(unconfirmed.code, 2);
@@ -62,14 +56,7 @@ test('a node that takes the place of a dead one in another copyset drops partiti
 });
 
 test('memdb rebalance gives the copysets of release 0.6.0 one order, and asks nothing', async (t) => {
-  const formats = new Map([['n3', 6]]);
-  const { world, cluster, memdb, lostKeys } = running({ nodes: 3, formats }, false);
-  t.regex((await memdb('rebalance')).text, /already; nothing moves/);
-  formats.clear();
-  cluster.crash('n3', {});
-  cluster.start(['n3']);
-  cluster.awaitReady();
-  world.runUntil(() => cluster.names.every((name) => cluster.node(name).topology?.epoch === 2), world.nowMs + 20_000);
+  const { cluster, memdb, lostKeys } = running({ nodes: 3 }, false, undefined, unordered);
   t.regex((await memdb('nodes')).text, /memdb rebalance/);
   t.regex((await memdb('rebalance')).text, /one order now; nothing was copied/);
   t.is(new Set(cluster.topology?.owners.filter((_, at) => at % 3 === 0)).size, 1);

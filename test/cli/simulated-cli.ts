@@ -1,4 +1,5 @@
 import type { Client, ClusterTopology } from '@memdb/client';
+import type { WireTopology } from '@memdb/protocol';
 import { commandsFor } from '../../src/cli/command-table.js';
 import { runCommand } from '../harness/simulator/actors/command-line.js';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
@@ -6,6 +7,7 @@ import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/s
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import type { SimZones } from '../harness/simulator/world/sim-zones.js';
+import { imposeEpoch } from '../harness/support/old-placements.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);
@@ -21,12 +23,18 @@ export interface SimulatedCli {
 }
 
 /** A cluster with data, and the command line on it. With `arePods`, it sees the node n1 as the pod memdb-0, and so on. */
-export function running(options: SimClusterOptions, arePods = true, zones?: SimZones): SimulatedCli {
+export function running(
+  options: SimClusterOptions,
+  arePods = true,
+  zones?: SimZones,
+  placed?: (first: WireTopology) => WireTopology,
+): SimulatedCli {
   const world = new SimWorld(1);
   if (zones !== undefined) world.network.divideInto(zones);
   const cluster = new SimCluster(world, { hasOneOrder: true, ...options });
   cluster.start();
   cluster.awaitReady(cluster.names);
+  if (placed !== undefined) imposeEpoch(cluster, placed);
   const session = new SimSession(cluster);
   for (const key of KEYS) session.set('n1', key, 'value');
   const ports = world.createPorts('operator');

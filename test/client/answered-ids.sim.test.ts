@@ -37,9 +37,3 @@ test('no serial call logs the ids that were answered', async (t) => {
   // Forty ids would take 1,120 bytes. The root of an atomic database also lists its journal.
   for (const [name, bytes] of Object.entries(growth)) t.true(bytes < 100, `${name} has grown by ${bytes} bytes`);
 });
-
-test('an add names no answered ids to a cluster of format 7', async (t) => {
-  const stage = new BackupStage(1, { awaits: true, nodes: 3, formats: new Map([['n2', 7]]) });
-  const { set, add, tryAdd } = await stage.settle(growthOfCalls(stage, ['set', 'add', 'tryAdd']));
-  t.true(set === 0 && add > 1120 && tryAdd > 1120, `${[set, add, tryAdd]}`);
-});

@@ -45,14 +45,3 @@ test('a restricted key has the rights of Redis commands in databases, transactio
     { key: keyOf('full') },
   );
 });
-
-test('the databases, transactions and locks of the client name the upgrade that an old cluster needs', (t) =>
-  withClient({ formats: new Map(['n1', 'n2', 'n3'].map((name) => [name, 2])) }, async (db) => {
-    const upgrade = /^not-supported not-applied.*upgrade all nodes/;
-    t.regex(await failureOf(db.database(16).get('k')), upgrade);
-    t.regex(await failureOf(db.database(16).transaction((tx) => tx.get('k'))), upgrade);
-    t.regex(await failureOf(db.lock('k')), upgrade);
-    t.regex(await failureOf(db.election('k').campaign('me')), upgrade);
-    await db.database(1).set('k', 'v');
-    t.is(await db.database(1).get('k'), 'v');
-  }));

@@ -136,12 +136,6 @@ test('a refused call on a collection has an error code, says what to do, and cha
     t.deepEqual([await list.size(), await db.get('text'), db.stats.connectionsLost], [0, 'v', 0]);
   }));
 
-test('a cluster of format 2 refuses the collections of a client, and says how to upgrade', (t) =>
-  withClient({ formats: new Map([['n2', 2]]) }, async (db) => {
-    for (const call of [() => db.list('l').size(), () => db.list('l').pushLast('a')])
-      t.regex(await failureOf(call()), /^not-supported not-applied: .*cluster format 3; upgrade all nodes/);
-  }));
-
 test('calls on a collection take effect in their order, also when the program does not await them', (t) =>
   withClient({}, async (db) => {
     for (const key of ['a', 'b', 'c', 'd']) {

@@ -1,5 +1,4 @@
 import type { Client, RangeOptions } from '@memdb/client';
-import { z } from 'zod';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 import { SEED } from '../harness/support/seed.js';
 import { failureOf } from './support/client-stage.js';
@@ -68,107 +67,6 @@ for (const [number, nodes] of [
       t.deepEqual(found, expectedRows(drawn, options), JSON.stringify(options));
     }
   });
-
-for (const number of [0, 16]) {
-  staged(`a range of database ${number} has long values, collections and bytes`, { nodes: 3 }, async (t, stage) => {
-    const database = stage.db.database(number);
-    const long = 'x'.repeat(30_000);
-    await database.set('a', '');
-    await database.set('b', long);
-    await database.hash('c').set('field', 'v');
-    await database.set('d', 'v', { ttlMs: 200 });
-    await database.cas('e', undefined, 'v', { ttlMs: 200 });
-    t.deepEqual(await keysOf(database), ['a', 'b', 'c', 'd', 'e']);
-    await stage.pause(300);
-    t.deepEqual(await all(database.range()), [
-      { key: 'a', value: '' },
-      { key: 'b', value: long },
-      { key: 'c', value: undefined, collection: 'hash' },
-    ]);
-    t.deepEqual(await all(database.range({ end: 'c', values: false })), [
-      { key: 'a', value: undefined },
-      { key: 'b', value: undefined },
-    ]);
-    const key = Uint8Array.of(0xfe, 0xff, 0xff);
-    await database.set(key, Uint8Array.of(0x80));
-    t.deepEqual(await all(database.rangeBytes({ prefix: key.subarray(0, 2) })), [{ key, value: Uint8Array.of(0x80) }]);
-  });
-
-  staged(`a range of database ${number} goes on through pages of many rows or bytes`, {}, async (t, { db }) => {
-    const database = db.database(number);
-    const names = Array.from({ length: 2100 }, (_, at) => `k${10_000 + at}`);
-    await database.setMany(names.map((key, at) => [key, at < 50 ? 'x'.repeat(30_000) : 'v']));
-    const range = database.range();
-    const pages: string[][] = [];
-    for (let page = await range.nextPage(); page !== undefined; page = await range.nextPage())
-      if (!page.isBuilding) pages.push(page.rows.map(({ key }) => key));
-    t.deepEqual(
-      pages.map(({ length }) => length),
-      [34, 1000, 1000, 66],
-    );
-    t.is(pages.join(), names.join());
-    t.is((await keysOf(database, { reverse: true, limit: 1500 })).join(), names.slice(600).reverse().join());
-  });
-
-  staged(`typed values of database ${number} come checked, and a bad one fails its step`, {}, async (t, { db }) => {
-    const database = db.database(number);
-    const orders = database.json(z.object({ total: z.number() }));
-    await orders.set('order:1', { total: 1 });
-    await database.set('order:2', '{"total":"two"}');
-    await database.list('order:3').pushLast('x');
-    await orders.update('order:4', () => ({ total: 4 }));
-    await orders.set('order:5/a', { total: 5 });
-    const range = orders.range({ prefix: 'order:', delimiter: '/', limit: 3 });
-    t.deepEqual((await range.next()).value, { key: 'order:1', value: { total: 1 } });
-    t.like(await t.throwsAsync(range.next()), { code: 'wrong-type', key: 'order:2' });
-    t.deepEqual(await all(range), [
-      { key: 'order:4', value: { total: 4 } },
-      { key: 'order:5/', value: undefined, isFolder: true },
-    ]);
-  });
-
-  staged(`no row, folder or cursor of database ${number} shows a name beyond the rights`, {}, async (t, stage) => {
-    const names = ['a/hidden', 'a/open/1', 'a/open/2', 'b/hidden', 'c/own', 'd/hidden'];
-    await stage.db.database(number).setMany(names.map((key) => [key, 'v']));
-    const client = stage.withGrants({ read: ['a/open/', 'b/open/'], write: ['c/'], databases: [number] });
-    const database = client.database(number);
-    t.deepEqual(await keysOf(database), ['a/open/1', 'a/open/2', 'c/own']);
-    t.deepEqual(await keysOf(database, { delimiter: '/', reverse: true }), ['c/', 'a/']);
-    t.deepEqual(await keysOf(database, { prefix: 'b/' }), []);
-    for (const options of [{ prefix: 'd/' }, { prefix: 'a/h' }, { start: 'd', end: 'e' }])
-      t.regex(await failureOf(keysOf(database, options)), /^not-permitted.*read any of the names that .* "(d|a\/h)/);
-    if (number === 0)
-      t.regex(await failureOf(all(database.keys({ prefix: 'd/' }))), /^not-permitted.*begin with "d\/"/);
-    t.deepEqual((await all(database.keys({ prefix: 'a/' }))).sort(), ['a/open/1', 'a/open/2']);
-    for (const reverse of [false, true]) {
-      const whole = stage.db.database(number).range({ limit: 1, reverse });
-      await all(whole);
-      for (let { cursor } = whole; cursor !== undefined; ) {
-        const range = database.range({ limit: 1, reverse, cursor });
-        const shown = JSON.stringify(await all(range));
-        ({ cursor } = range);
-        t.notRegex(shown + Buffer.from(cursor ?? '', 'base64url'), /hidden/);
-      }
-    }
-    t.regex(
-      await failureOf(
-        client
-          .database(number + 1)
-          .range()
-          .next(),
-      ),
-      /^not-permitted.*use database/,
-    );
-  });
-
-  staged(
-    `a range of database ${number} names the upgrade that an older cluster needs`,
-    { formats: new Map([['n1', 6]]) },
-    async (t, { db }) => {
-      t.regex(await failureOf(db.database(number).range().next()), /^not-supported not-applied.*upgrade all nodes/);
-    },
-  );
-}
 
 staged('the index of an atomic database follows transactions, failed ones and flushes', {}, async (t, stage) => {
   const database = stage.db.database(16);

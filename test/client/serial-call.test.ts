@@ -4,9 +4,8 @@ import type { FakeRequest } from '../harness/support/fake-server.js';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
 /** A client whose nodes hand each cas to `onCas`, with its number from 1. */
-async function scripted(onCas: (request: FakeRequest, count: number) => void, nodes = 3, format = 1) {
+async function scripted(onCas: (request: FakeRequest, count: number) => void, nodes = 3) {
   const fake = new FakeWorld(nodes);
-  fake.cluster.format = format;
   const db = await fake.connect();
   const asked: FakeRequest[] = [];
   for (const server of fake.cluster.servers) {
@@ -86,15 +85,11 @@ test('an abort signal cancels all attempts of a Paxos write that are in flight, 
 });
 
 test('a failed comparison does not count while the write before it is being repeated', async (t) => {
-  const { fake, db, asked } = await scripted(
-    (request, count) => {
-      if (count === 1) request.session.sendError(request, 'connection-lost', { outcome: 'unknown', retryable: true });
-      else if (count === 2) fake.world.at(fake.world.nowMs + 5, () => answer(request, false));
-      else answer(request, true);
-    },
-    3,
-    8,
-  );
+  const { fake, db, asked } = await scripted((request, count) => {
+    if (count === 1) request.session.sendError(request, 'connection-lost', { outcome: 'unknown', retryable: true });
+    else if (count === 2) fake.world.at(fake.world.nowMs + 5, () => answer(request, false));
+    else answer(request, true);
+  });
   t.deepEqual(await fake.settle(Promise.all([db.cas('k', 'a', 'b'), db.cas('k', 'b', 'c')])), [true, true]);
   t.is(asked.length, 4);
 });

@@ -209,15 +209,6 @@ for (const left of [0, 1])
       t.is(await db.resolve(operationId), left === 1 ? 'applied' : 'not-applied');
     }));
 
-test('below cluster format 8 a transaction has its released calls, and refuses the others whole', (t) =>
-  withClient({ formats: new Map([['n1', 7]]) }, async (db) => {
-    const shop = db.database(16);
-    await shop.transaction(async (tx) => tx.set('a', `${await tx.hash('h').size()}`, { ttlMs: 9000 }));
-    const refused = shop.transaction((tx) => [tx.delete('a'), tx.add('left', 1)]);
-    t.regex(await failureOf(refused), /^not-supported not-applied.*cluster format 8/);
-    t.is(await shop.get('a'), '0');
-  }));
-
 test('a watch reports the writes of a commit, and none of one that has failed', (t) =>
   withClient({}, async (db) => {
     const shop = db.database(16);

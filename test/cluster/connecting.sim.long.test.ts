@@ -22,13 +22,9 @@ test('no read or write fails while nodes join together, or one node becomes two'
     t.deepEqual(simulateJoins({ seed }).broken, [], `npm run sim -- --workload joins --seed ${seed}`);
 });
 
-test('a join has a connecting epoch; in formats 4 and 5 only if a quorum would need the new nodes', (t) => {
-  const formats = new Map([['n1', 5]]);
+test('a join has a connecting epoch', (t) => {
   t.true(joining({ nodes: 4, initialMembers: 3 }).connects());
-  t.false(joining({ nodes: 4, initialMembers: 3, formats }).connects());
-  t.true(joining({ nodes: 6, initialMembers: 3, formats }).connects());
-  t.true(joining({ nodes: 2, initialMembers: 1, formats }).connects());
-  t.false(joining({ nodes: 2, initialMembers: 1, formats: new Map([['n1', 3]]) }).connects());
+  t.true(joining({ nodes: 2, initialMembers: 1 }).connects());
 });
 
 test('a second node that dies before it is connected harms no write, and is named until its join is aborted', (t) => {

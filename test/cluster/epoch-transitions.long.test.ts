@@ -15,6 +15,7 @@ import {
   withoutReleasedReplicas,
   withSetting,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { scattered } from '../harness/support/old-placements.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
 
 const PARTITIONS = 32;
@@ -33,7 +34,9 @@ function record(name: number): NodeRecord {
 
 function bootstrapped(initialMembers: number, replicationFactor: number): WireTopology {
   const records = Array.from({ length: initialMembers }, (_, index) => record(index + 1));
-  return composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5);
+  return scattered(
+    composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5),
+  );
 }
 
 /** A random operator action. The numbers are interpreted against the current epoch. */

@@ -7,6 +7,7 @@ import {
   commitReconfiguration,
   type ReconfigurationRequest,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { scattered } from '../harness/support/old-placements.js';
 
 function record(name: number): NodeRecord {
   const uuid = `00000000-0000-4000-8000-${String(name).padStart(12, '0')}`;
@@ -15,7 +16,7 @@ function record(name: number): NodeRecord {
 
 function bootstrapped(initialMembers: number): WireTopology {
   const records = Array.from({ length: initialMembers }, (_, index) => record(index + 1));
-  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 8, replicationFactor: 3 }, 5);
+  return scattered(composeFirstEpoch(new Uint8Array(16), records, { partitions: 8, replicationFactor: 3 }, 5));
 }
 
 function after(topology: WireTopology, ...requests: ReconfigurationRequest[]): WireTopology {
@@ -37,6 +38,6 @@ test('replicas of removed nodes count as lost until a node joins or the replicat
   t.is(copiesLost(after(one, { kind: 'remove', node: 2 })), 2);
   const whole = after(one, join(8));
   t.is(copiesLost(whole), 0);
-  t.deepEqual(whole.settings, []);
+  t.deepEqual(whole.settings, bootstrapped(3).settings);
   t.is(copiesLost(after(one, { kind: 'replicate', replicationFactor: 2 })), 0);
 });

@@ -32,10 +32,10 @@ const join = (server: number, process = 1): ReconfigurationRequest => ({
   record: record(server, process),
 });
 
-function founded(servers: number, hashSeed: number, format = 7): WireTopology {
+function founded(servers: number, hashSeed: number): WireTopology {
   const records = range(servers).map((server) => record(server));
   return {
-    ...composeFirstEpoch(new Uint8Array(16), records, { partitions: 256, replicationFactor: 3 }, 5, format),
+    ...composeFirstEpoch(new Uint8Array(16), records, { partitions: 256, replicationFactor: 3 }, 5),
     hashSeed,
   };
 }
@@ -85,8 +85,8 @@ function movedPartitions(before: WireTopology, next: WireTopology): number[] {
 }
 
 /** Four applications whose databases 0 lie on node 1. */
-function crowded(format = 7): WireTopology {
-  const empty = founded(12, 5, format);
+function crowded(): WireTopology {
+  const empty = founded(12, 5);
   const firsts = range(40, 32).filter((first) => loadsIn(withApplication(empty, 1, 1, first))[1] === 1);
   return firsts.slice(0, 4).reduce((topology, first) => withApplication(topology, 1, 1, first), empty);
 }
@@ -129,12 +129,10 @@ test('a rebalance of applications exchanges only the partitions that it must, an
   t.deepEqual(abortReconfiguration(pending).settings, topology.settings);
 });
 
-test('neither a replacement nor a cluster of format 6 moves applications', (t) => {
+test('a replacement moves no application', (t) => {
   const topology = crowded();
   const [replaced, pending] = epochsOf(topology, { kind: 'replace', node: 2 }, join(20));
   t.deepEqual([movedPartitions(topology, replaced).length, isTakenUp(pending, REBALANCE)], [64, false]);
-  const older = crowded(6);
-  t.deepEqual([isBalanced(older), fullest(after(older, REBALANCE))], [true, 4]);
 });
 
 test('with unequal applications, each join and leave ends even within a few steps', (t) => {

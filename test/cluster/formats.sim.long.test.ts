@@ -12,7 +12,7 @@ const INITIAL_MEMBERS = ['n1', 'n2', 'n3'];
 const LONG_MS = 25_000;
 const REFUSAL = /The cluster has format \d, and .* offers only format \d\. .*version.*without setting cluster\.format/;
 
-/** Three initial members and a spare fourth node. The `older` ones offer only the first format. */
+/** Three initial members and a spare fourth node. The `older` ones offer only the format of the previous release. */
 function running(seed: number, older: readonly string[], initialMembers = INITIAL_MEMBERS) {
   const world = new SimWorld(seed);
   const formats = new Map(older.map((name) => [name, FORMAT_OLDEST]));
@@ -32,11 +32,11 @@ function running(seed: number, older: readonly string[], initialMembers = INITIA
     },
     switches: (names = initialMembers, ms = 5000) =>
       until(() => names.every((name) => formatAt(name) === FORMAT_HIGHEST), ms),
-    staysInFirst: () => !until(() => formatOf(cluster.topology ?? { settings: [] }) !== FORMAT_OLDEST, LONG_MS),
+    staysInOldest: () => !until(() => formatOf(cluster.topology ?? { settings: [] }) !== FORMAT_OLDEST, LONG_MS),
   };
 }
 
-/** `duplicate-node`: its peers refused it, which also ends a node of version 0.1.0. Otherwise it ended by itself. */
+/** `duplicate-node`: its peers refused it. Otherwise it ended by itself. */
 function ends(t: ExecutionContext, { cluster, until }: ReturnType<typeof running>, name: string, code: string): void {
   t.true(
     until(() => cluster.fatal.has(name), LONG_MS),
@@ -56,15 +56,7 @@ test('a new cluster starts with the highest format version that all initial memb
     t.is(topology?.epoch, 1);
     const offered = older.includes('n1') ? FORMAT_OLDEST : FORMAT_HIGHEST;
     t.like(cluster.node('n1').status(), { formats: { known: FORMAT_HIGHEST, offered } });
-    t.deepEqual(
-      topology?.settings,
-      older.length === 0
-        ? [
-            { name: 'format', value: String(FORMAT_HIGHEST) },
-            { name: 'placement', value: 'copysets' },
-          ]
-        : [],
-    );
+    t.is(topology && formatOf(topology), older.length === 0 ? FORMAT_HIGHEST : FORMAT_OLDEST);
   }
 });
 
@@ -74,7 +66,7 @@ test('upgrading the last node raises the cluster format version in a single epoc
     const session = new SimSession(run.cluster);
     t.is(session.set('n1', 'key', 'value').error, undefined);
     for (const name of initialMembers) {
-      t.true(run.staysInFirst());
+      t.true(run.staysInOldest());
       run.restart(name, FORMAT_HIGHEST);
     }
     t.true(run.switches());
@@ -90,7 +82,7 @@ test('an unreachable node blocks a format upgrade until it returns or is removed
     const run = running(3, ['n2']);
     run.cluster.shutDown('n3');
     run.restart('n2', FORMAT_HIGHEST);
-    t.true(run.staysInFirst());
+    t.true(run.staysInOldest());
     if (how === 'returns') run.restart('n3', FORMAT_HIGHEST);
     else t.is(run.cluster.node('n1').reconfigurer?.submit({ kind: 'remove', node: 3 }, false), undefined);
     t.true(run.switches(['n1', 'n2']), how);
@@ -106,7 +98,7 @@ test('a joining node that supports only the oldest format version keeps the clus
   cluster.crash('n2');
   t.true(until(() => cluster.topology?.pending?.isPaused === true));
   run.restart('n2', FORMAT_HIGHEST);
-  t.true(run.staysInFirst());
+  t.true(run.staysInOldest());
   run.restart('n4', FORMAT_HIGHEST);
   t.true(run.switches(cluster.names as string[]));
   t.is(cluster.topology?.nodes[3].standing, 'joining');
@@ -123,7 +115,7 @@ test('if the last node is upgraded during a network partition, the cluster forma
   const run = running(10, ['n3']);
   for (const other of ['n1', 'n2']) run.world.cut('n3', other);
   run.restart('n3', FORMAT_HIGHEST);
-  t.true(run.staysInFirst());
+  t.true(run.staysInOldest());
   run.world.heal();
   t.true(run.switches());
 });

@@ -2,11 +2,14 @@ import { decodeTopology, encodeTopology, isTakenUp, type WireRequest, type WireT
 import test from 'ava';
 import fc from 'fast-check';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
+import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { beginReconfiguration, refusalOf } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { withoutContestedJoins } from '../../src/cluster/reconfiguration/former-selves.js';
 import { type NextEpochInputs, nextEpoch } from '../../src/cluster/reconfiguration/next-epoch.js';
 import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/reconfiguration/request-queue.js';
+import { FORMAT_OLDEST } from '../../src/model/cluster-format.js';
+import { scattered } from '../harness/support/old-placements.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
 import { wholePreview } from './whole-preview.js';
 
@@ -19,7 +22,9 @@ function record(name: number): NodeRecord {
 
 function bootstrapped(initialMembers: number, replicationFactor = 3): WireTopology {
   const records = Array.from({ length: initialMembers }, (_, index) => record(index + 1));
-  return composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5);
+  return scattered(
+    composeFirstEpoch(new Uint8Array(16).fill(7), records, { partitions: PARTITIONS, replicationFactor }, 5),
+  );
 }
 
 /** The next epoch, assuming that transfers complete instantly and that nodes to be removed are dead. */
@@ -27,7 +32,7 @@ function next(topology: WireTopology, requests: readonly WireRequest[], isComple
   const drained = new Set(topology.nodes.map(({ number }) => number));
   const removed = (topology.pending?.changes ?? []).flatMap((one) => (one.kind === 'remove' ? [one.node] : []));
   const reachable = (node: number): boolean => !removed.includes(node);
-  return nextEpoch(topology, { requests, isComplete, drained, reachable, isDiskless: false, format: 1 });
+  return nextEpoch(topology, { requests, isComplete, drained, reachable, isDiskless: false, format: FORMAT_OLDEST });
 }
 
 const NOTHING_KNOWN: NextEpochInputs = {
@@ -36,7 +41,7 @@ const NOTHING_KNOWN: NextEpochInputs = {
   drained: new Set(),
   reachable: () => true,
   isDiskless: false,
-  format: 1,
+  format: FORMAT_OLDEST,
 };
 
 /** Applies epochs until nothing is left to do, and returns the last. */
@@ -96,7 +101,8 @@ test('any set of requests ends in a stable topology with every valid join, leave
 });
 
 test('a reconfiguration is committed only when all new replicas are complete, and not while it is paused', (t) => {
-  const pending = next(bootstrapped(3), [join(9)]);
+  const connecting = next(bootstrapped(3), [join(9)]);
+  const pending = connecting && next(connecting, [], true);
   if (pending === undefined) throw new Error('nothing began');
   t.not(pending.pending, undefined);
   t.is(next(pending, [], false), undefined);
@@ -222,7 +228,8 @@ test('the preview of a reconfiguration predicts the replicas that it actually mo
           reachable: () => true,
           freshUuid: record(30).uuid,
         });
-        const begun = next(topology, [one], false) ?? topology;
+        const first = next(topology, [one], false) ?? topology;
+        const begun = isConnecting(first) ? (next(first, [], true) ?? first) : first;
         const { pending, owners, replicas } = begun;
         let moved = 0;
         for (let partition = 0; partition < PARTITIONS && pending !== undefined; partition++) {
@@ -291,7 +298,7 @@ test('a node that returns while its removal is pending stays, and the rest of th
 });
 
 test('a reconfiguration does not begin if it would wait for an unreachable replica', (t) => {
-  const facts = { isComplete: false, drained: new Set<number>(), isDiskless: false, format: 1 };
+  const facts = { isComplete: false, drained: new Set<number>(), isDiskless: false, format: FORMAT_OLDEST };
   const reachable = (node: number): boolean => node !== 2;
   const first = bootstrapped(4);
   t.is(nextEpoch(first, { ...facts, requests: [join(9)], reachable }), undefined);
@@ -308,7 +315,11 @@ test('in a diskless cluster a node that joins at the address of a dead node repl
     { kind: 'remove', node: 2 },
   ];
   t.deepEqual(nextEpoch(bootstrapped(3), facts)?.pending?.changes, changes);
-  t.is(nextEpoch(bootstrapped(3), { ...facts, isDiskless: false, format: 1 }), undefined, 'a disk may come back');
+  t.is(
+    nextEpoch(bootstrapped(3), { ...facts, isDiskless: false, format: FORMAT_OLDEST }),
+    undefined,
+    'a disk may come back',
+  );
   t.is(nextEpoch(bootstrapped(3), { ...facts, requests: [join(9)] }), undefined, 'another address');
   t.is(nextEpoch(bootstrapped(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
 });

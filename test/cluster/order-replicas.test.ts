@@ -2,9 +2,9 @@ import { isBalanced, isTakenUp, newNodeUuid, serverOf, type WireTopology } from 
 import test from 'ava';
 import { preferenceListsOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
 import { ReplicaSets } from '../../src/cluster/epochs/replica-sets.js';
 import { advanceReconfiguration, beginReconfiguration } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { scattered, unordered } from '../harness/support/old-placements.js';
 import { testUuid } from '../harness/support/test-keys.js';
 
 const PARTITIONS = 128;
@@ -15,11 +15,11 @@ function record(server: number, zone: string, process = 1) {
 }
 
 /** A server in each of the zones. */
-function founded(zones: readonly string[], { format = 7, processes = 1 } = {}): WireTopology {
+function founded(zones: readonly string[], { processes = 1 } = {}): WireTopology {
   const records = zones.flatMap((zone, server) =>
     Array.from({ length: processes }, (_, at) => record(server, zone, at + 1)),
   );
-  return composeFirstEpoch(new Uint8Array(16), records, { partitions: PARTITIONS, replicationFactor: 3 }, 5, format);
+  return composeFirstEpoch(new Uint8Array(16), records, { partitions: PARTITIONS, replicationFactor: 3 }, 5);
 }
 
 const inOneZone = (servers: number): string[] => Array(servers).fill('');
@@ -71,20 +71,18 @@ test('a standby comes last, whether its name says so or the other replicas share
 
 test('an upgraded cluster gets one order by a rebalance, at once and without a copy', (t) => {
   for (const servers of [3, 5, 12]) {
-    const old = founded(inOneZone(servers), { format: 6 });
-    t.true(isBalanced(old));
-    const upgraded = withFormatVersion(old, 7);
+    const upgraded = unordered(founded(inOneZone(servers)));
     t.false(isBalanced(upgraded));
     t.false(isBalanced(beginReconfiguration(upgraded, [{ kind: 'weigh', node: 1, weight: 1.01 }])));
     const joining = beginReconfiguration(upgraded, [{ kind: 'join', record: record(servers, '') }]);
     t.false(isTakenUp(joining, { kind: 'rebalance' }));
     const next = beginReconfiguration(upgraded, [{ kind: 'rebalance' }]);
     t.true(next.pending === undefined && isBalanced(next));
-    t.deepEqual(sortedLists(next), sortedLists(old));
+    t.deepEqual(sortedLists(next), sortedLists(upgraded));
   }
 });
 
-test('chores are spread over all replicas, and keep the order of release 0.6.0 until the format rises', (t) => {
+test('chores are spread over all replicas, also where they are scattered', (t) => {
   const partitions = Array.from({ length: PARTITIONS }, (_, at) => at);
   for (const servers of [3, 9]) {
     const sets = new ReplicaSets(founded(inOneZone(servers)), 1);
@@ -93,9 +91,7 @@ test('chores are spread over all replicas, and keep the order of release 0.6.0 u
     for (const partition of partitions)
       t.deepEqual(sets.choreOrder(partition).toSorted(), sets.preference(partition).toSorted());
   }
-  const scattered = new ReplicaSets(withFormatVersion(founded(inOneZone(16), { format: 5 }), 7), 1);
-  const ofScattered = countsOf(partitions.map((partition) => scattered.choreOrder(partition)[0]));
+  const old = new ReplicaSets(scattered(founded(inOneZone(16))), 1);
+  const ofScattered = countsOf(partitions.map((partition) => old.choreOrder(partition)[0]));
   t.true(ofScattered.length === 16 && ofScattered[0] < 2 * (PARTITIONS / 16), `${ofScattered}`);
-  const old = new ReplicaSets(founded(inOneZone(3), { format: 6 }), 1);
-  for (const partition of partitions) t.deepEqual(old.choreOrder(partition), old.preference(partition));
 });

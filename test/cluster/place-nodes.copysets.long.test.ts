@@ -11,14 +11,13 @@ import { peerCountOf } from '@memdb/protocol/internal';
 import test from 'ava';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
 import {
   abortReconfiguration,
   advanceReconfiguration,
   beginReconfiguration,
   type ReconfigurationRequest,
-  refusalOf,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { scattered } from '../harness/support/old-placements.js';
 import { seededRandom } from '../harness/support/seed.js';
 import { testUuid } from '../harness/support/test-keys.js';
 import { wholePreview } from './whole-preview.js';
@@ -38,9 +37,9 @@ function record(server: number, zones = 1, process = 1): NodeRecord {
   };
 }
 
-function founded(servers: number, zones = 1, format = 6): WireTopology {
+function founded(servers: number, zones = 1): WireTopology {
   const records = range(servers).map((server) => record(server, zones));
-  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 256, replicationFactor: 3 }, 5, format);
+  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 256, replicationFactor: 3 }, 5);
 }
 
 function after(topology: WireTopology, ...requests: ReconfigurationRequest[]): WireTopology {
@@ -139,10 +138,8 @@ test('with copysets, a replacement copies the partitions of the dead server and 
     t.is(preview(topology, { kind: 'replace', node }).copies, countOf(topology, node));
 });
 
-test('an older cluster stays scattered until a rebalance, which needs format 6 and can be aborted and repeated', (t) => {
-  const older = founded(11, 1, 5);
-  t.regex(refusalOf(older, REBALANCE) ?? '', /needs cluster format 6/);
-  const upgraded = after(withFormatVersion(older, 6), { kind: 'join', record: record(11) });
+test('an older cluster stays scattered until a rebalance, which can be aborted and repeated', (t) => {
+  const upgraded = after(scattered(founded(11)), { kind: 'join', record: record(11) });
   t.is(mostPeers(upgraded), 11);
   const begun = beginReconfiguration(upgraded, [REBALANCE]);
   t.true(isTakenUp(begun, REBALANCE));

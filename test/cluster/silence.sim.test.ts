@@ -6,7 +6,7 @@ import { hashedKey } from '../harness/simulator/checks/hashed-key.js';
 import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
 import { SimZones } from '../harness/simulator/world/sim-zones.js';
 import { writeFrame } from '../harness/support/wire.js';
-import { FAULTS, FORMAT_7, LONGEST_MS, NODES, REST_MS, Stage } from './support/silence-stage.js';
+import { FAULTS, LONGEST_MS, NODES, REST_MS, Stage } from './support/silence-stage.js';
 
 for (const words of [
   ['INCR', 'number'],
@@ -41,22 +41,16 @@ test('a subscriber that was confirmed without a peer is closed only if it has mi
   }));
 
 for (const [what, fault] of Object.entries(FAULTS))
-  test(`a working node leaves a peer that ${what} quickly, but not below format 8`, async (t) => {
-    const waitsMs: number[] = [];
-    for (const options of [{}, FORMAT_7])
-      await new Stage(options).play(async (stage) => {
-        await stage.keepWriting('n1');
-        fault(stage.world, 'n2', true);
-        const health = stage.cluster.node('n1').replication?.health;
-        const { number } = stage.cluster.node('n2');
-        let ms = 0;
-        for (; health?.isAnswering(number) && !health.isDiskStalled(number); ms++) await stage.pass(1);
-        waitsMs.push(ms);
-      });
-    t.true(
-      waitsMs[0] >= 50 && waitsMs[0] <= (what === 'has a hung disk' ? 160 : 100) && waitsMs[1] > 500,
-      `${waitsMs}`,
-    );
+  test(`a working node leaves a peer that ${what} quickly`, async (t) => {
+    await new Stage().play(async (stage) => {
+      await stage.keepWriting('n1');
+      fault(stage.world, 'n2', true);
+      const health = stage.cluster.node('n1').replication?.health;
+      const { number } = stage.cluster.node('n2');
+      let ms = 0;
+      for (; health?.isAnswering(number) && !health.isDiskStalled(number); ms++) await stage.pass(1);
+      t.true(ms >= 50 && ms <= (what === 'has a hung disk' ? 160 : 100), `${ms}`);
+    });
   });
 
 test('a peer that has paused twice gets twice its longest pause', (t) =>
@@ -211,16 +205,15 @@ async function probesOf(stage: Stage, node: string, cause: () => void): Promise<
   return codes;
 }
 
-test('a node refuses probes once it is cut off, even at rest, or its disk stalls; not for a lost peer, or below format 8', async (t) => {
+test('a node refuses probes once it is cut off, even at rest, or its disk stalls; not for a lost peer', async (t) => {
   const cases = [
     { fault: 'is cut off', victim: 'n1', first: [4, 6] },
     { fault: 'is cut off', victim: 'n1', first: [4, 7], isResting: true },
     { fault: 'has a hung disk', victim: 'n1', first: [6, 9] },
     { fault: 'is cut off', victim: 'n2', first: [-1, -1] },
-    { fault: 'is cut off', victim: 'n1', first: [-1, -1], options: FORMAT_7 },
   ];
-  for (const { fault, victim, first, isResting, options } of cases)
-    await new Stage(options).play(async (stage) => {
+  for (const { fault, victim, first, isResting } of cases)
+    await new Stage().play(async (stage) => {
       await (isResting ? stage.pass(REST_MS) : stage.keepWriting('n1'));
       const codes = await probesOf(stage, 'n1', () => FAULTS[fault](stage.world, victim, true));
       const at = codes.indexOf('unavailable');

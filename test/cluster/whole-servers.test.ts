@@ -12,6 +12,7 @@ import {
   refusalOf,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { addRequestsForSiblingProcesses } from '../../src/cluster/reconfiguration/whole-servers.js';
+import { scattered } from '../harness/support/old-placements.js';
 import { testUuid } from '../harness/support/test-keys.js';
 
 const PARTITIONS = 256;
@@ -29,7 +30,9 @@ function reconfigured(topology: WireTopology, requests: readonly Reconfiguration
 
 function bootstrapped(servers: number, replicationFactor = 3): WireTopology {
   const initialMembers = Array.from({ length: servers }, (_, server) => record(server, 1));
-  return composeFirstEpoch(new Uint8Array(16), initialMembers, { partitions: PARTITIONS, replicationFactor }, 5);
+  return scattered(
+    composeFirstEpoch(new Uint8Array(16), initialMembers, { partitions: PARTITIONS, replicationFactor }, 5),
+  );
 }
 
 function grown(topology: WireTopology, processes: readonly number[]): WireTopology {

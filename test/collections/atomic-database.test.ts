@@ -6,9 +6,9 @@ import type { BucketKeys } from '../../src/collections/buckets/bucket-keys.js';
 import { KeyLender } from '../../src/collections/buckets/key-lender.js';
 import type { Collection } from '../../src/collections/collection.js';
 import { Hash } from '../../src/collections/hash.js';
-import { emptyDatabase, open } from '../../src/collections/open.js';
+import { open } from '../../src/collections/open.js';
 import type { OpenCollection } from '../../src/collections/open-collections.js';
-import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
+import { PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import type { WorkingSet } from '../../src/collections/working-set.js';
 import { LENDER, PageNameGenerator } from '../../src/model/page.js';
@@ -90,25 +90,31 @@ function inThread(proposer: DatabaseProposer, run: (database: AtomicDatabase) =>
   return (_: unknown, opened: OpenCollection) => opened.append(journal);
 }
 
-for (const [replayFuelMax, bucketsFrom] of [
+for (const [replayFuelMax, treeKeys] of [
   [6000, 0],
   [30_000, 0],
   [12_000, 150],
 ]) {
-  const what = bucketsFrom === 0 ? `buckets of ${replayFuelMax / 48} bytes` : 'a tree that is converted';
+  const what = treeKeys === 0 ? `buckets of ${replayFuelMax / 48} bytes` : 'a tree that is converted';
   test(`every proposer and thread finds all keys of ${what} after each round, in every phase of a checkpoint`, (t) => {
     const random = new SimRandom(SEED);
     const replica = new Replica();
     let proposer = new DatabaseProposer(replica, replayFuelMax);
     // The model is never written, undone or trimmed.
-    const model = Object.assign(emptyDatabase(new PageReader(NO_PAGES), ''), { removesExpired: true });
+    const model = Object.assign(new DatabaseProposer(new Replica(), 0).database, { removesExpired: true });
+    const stored = Array.from(
+      { length: treeKeys },
+      (_, at) => [`k${at}`, 'v'.repeat(10 * at), at % 5 === 0 ? 1 + at : 0] as const,
+    );
+    if (treeKeys !== 0) replica.storeTree(stored);
+    for (const [name, value, expiresAtMs] of stored) model.setString(name, value, expiresAtMs);
     const seen = {
       checkpoints: 0,
       deathsInCheckpoint: 0,
       losses: 0,
       threads: 0,
       expired: 0,
-      converting: bucketsFrom ? 0 : 3,
+      converting: treeKeys ? 0 : 3,
     };
     const change = (database: AtomicDatabase, isKept = true): void => {
       for (let left = 1 + random.below(5); left > 0; left--) {
@@ -119,16 +125,15 @@ for (const [replayFuelMax, bucketsFrom] of [
       }
     };
     for (let round = 0; round < 450; round++) {
-      proposer.hasBuckets = round >= bucketsFrom;
       proposer.isShortOfMemory = round % 100 > 80;
       model.nowMs = ++proposer.nowMs;
       const { isInCheckpoint = false } = proposer.open().journalling ?? {};
-      const { seed, isConverting } = proposer.database.facts;
+      const { isConverting } = proposer.database.facts;
       if (isConverting) seen.converting++;
       if (round > 0 && random.chance(0.04)) {
         seen.losses++;
         proposer.round((database) => change(database, false), true);
-      } else if (round > 0 && seed !== '' && random.chance(0.15)) {
+      } else if (round > 0 && random.chance(0.15)) {
         seen.threads++;
         const apply = inThread(proposer, (database) => {
           change(database);
@@ -172,12 +177,11 @@ for (const [replayFuelMax, bucketsFrom] of [
 
 test('a scan meets every key that stays, while the database is converted, buckets split, and proposers change', (t) => {
   const replica = new Replica();
-  let proposer = Object.assign(new DatabaseProposer(replica, 100_000), { hasBuckets: false });
+  let proposer = new DatabaseProposer(replica, 100_000);
   const staying = Array.from({ length: 300 }, (_, at) => `stays${at}`);
-  proposer.round((database) => staying.map((name) => database.setString(name, 'value', 0)));
-  proposer.settle();
+  replica.storeTree(staying.map((name) => [name, 'value']));
   const scans: { cursor: number; met: Set<string> }[] = [];
-  const phases = new Set<string>();
+  const phases = new Set<boolean>();
   let ended = 0;
   for (let round = 0; round < 150; round++) {
     if (round % 10 === 9)
@@ -188,7 +192,7 @@ test('a scan meets every key that stays, while the database is converted, bucket
       opened.convert();
     });
     const { database } = proposer;
-    phases.add(`${database.facts.seed !== ''} ${database.facts.isConverting}`);
+    phases.add(database.facts.isConverting);
     if (round % 4 === 0) scans.push({ cursor: 0, met: new Set() });
     for (const scan of [...scans]) {
       const { names, next } = database.scan(scan.cursor, 20);
@@ -204,15 +208,16 @@ test('a scan meets every key that stays, while the database is converted, bucket
     }
   }
   t.true(ended > 15);
-  t.is(phases.size, 3);
+  t.is(phases.size, 2);
   t.true((proposer.database.keys as BucketKeys).table.directory.buckets.length > 10);
 });
 
 for (const hasBuckets of [true, false])
   test(`a key of ${hasBuckets ? 'buckets' : 'a tree'} whose expiry was put off is removed at its new time, with or without a checkpoint in between`, (t) => {
     for (const hasCheckpoint of [false, true]) {
-      const proposer = Object.assign(new DatabaseProposer(new Replica(), 1e6), { hasBuckets });
-      proposer.round((database) => database.setString('key', 'value', 10));
+      const proposer = new DatabaseProposer(new Replica(), 1e6);
+      if (hasBuckets) proposer.round((database) => database.setString('key', 'value', 10));
+      else proposer.replica.storeTree([['key', 'value', 10]]);
       if (hasCheckpoint) proposer.settle();
       proposer.round((database) => database.setExpiry('key', 20));
       const counts = [15, 19, 20].map((nowMs) => {
@@ -228,13 +233,13 @@ for (const place of ['tree', 'journal'])
   test(`no round of a conversion outgrows the room in the log, with long strings in the ${place}`, (t) => {
     const pageBytesMax = 65_536;
     const replica = new Replica();
-    const proposer = Object.assign(new DatabaseProposer(replica, 24e6, pageBytesMax), { hasBuckets: false });
+    const proposer = new DatabaseProposer(replica, 24e6, pageBytesMax);
     const value = 'v'.repeat(5000);
-    proposer.round((database) => database.setString('first', value, 0));
-    proposer.settle();
-    for (let at = 0; at < 100; at++) proposer.round((database) => database.setString(`k${at}`, value, 0));
-    if (place === 'tree') proposer.settle();
-    proposer.hasBuckets = true;
+    const strings = Array.from({ length: 101 }, (_, at) => [`k${at}`, value] as const);
+    replica.storeTree(place === 'tree' ? strings : strings.slice(0, 1));
+    proposer.round((database) => database.touch());
+    for (const [name] of place === 'tree' ? [] : strings)
+      proposer.round(inThread(proposer, (database) => database.setString(name, value, 0)));
 
     let mostBytes = 0;
     for (let round = 0; round < 100; round++) {

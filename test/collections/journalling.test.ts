@@ -4,7 +4,7 @@ import { type Collection, encodeRoot } from '../../src/collections/collection.js
 import { Entry } from '../../src/collections/entry.js';
 import { Journalling } from '../../src/collections/journalling.js';
 import { OneKey } from '../../src/collections/one-key.js';
-import { emptyDatabase, open, writeWhole } from '../../src/collections/open.js';
+import { open, writeWhole } from '../../src/collections/open.js';
 import type { Tree } from '../../src/collections/tree.js';
 import { PageBodyParser } from '../../src/collections/tree-node.js';
 import type { WorkingSet } from '../../src/collections/working-set.js';
@@ -77,19 +77,17 @@ test('a new proposer finds all of a list after each round, in every phase of a c
   );
 });
 
-test('a root with a journal or buckets has no node where an older release reads one, so that it refuses the root', (t) => {
-  for (const hasBuckets of [false, true]) {
-    const proposer = Object.assign(new DatabaseProposer(new Replica(), 1e6), { hasBuckets });
-    proposer.round((database) => database.setString('key', 'value', 0));
-    const body = new PageBodyParser(encodeRoot({ collection: proposer.replica.root, replies: [] }));
-    body.text(COLLECTION_SUMMARY_BYTES);
-    t.throws(() => body.node());
-  }
+test('a root with buckets has no node where an older release reads one, so that it refuses the root', (t) => {
+  const proposer = new DatabaseProposer(new Replica(), 1e6);
+  proposer.round((database) => database.setString('key', 'value', 0));
+  const body = new PageBodyParser(encodeRoot({ collection: proposer.replica.root, replies: [] }));
+  body.text(COLLECTION_SUMMARY_BYTES);
+  t.throws(() => body.node());
 });
 
 test('a checkpoint can read the pages that it has just written, also those too long for the cache', (t) => {
-  const writer = new Replica().newWriter();
-  const keys = emptyDatabase(writer.reader, '');
-  for (const name of 'abcdef') keys.setString(name.repeat(4096), 'value', 7);
-  t.like(writeWhole(keys, writer), { facts: { keys: 6, dueMs: 7 } });
+  const proposer = new DatabaseProposer(new Replica(), 1e6);
+  proposer.round((database) => [...'abcdef'].map((name) => database.setString(name.repeat(4096), 'value', 7)));
+  proposer.settle();
+  t.like(proposer.replica.root, { levels: [], facts: { keys: 6, dueMs: 7 } });
 });

@@ -51,16 +51,3 @@ test('a small write to 8 MiB in an atomic database logs and sends about as much 
     '$11\r\nabcdefghijx\r\n',
   ]);
 });
-
-test('below format 4 an atomic database pages no string, and refuses the commands on bits', async (t) => {
-  const stage = new RedisStage({ nodes: 1, formats: new Map([['n1', 3]]) });
-  const [, , usage, refusal] = await stage.call(
-    'n1',
-    ['SELECT', '16'],
-    ['SETRANGE', 'k', '100000', 'x'],
-    ['MEMORY', 'USAGE', 'k'],
-    ['SETBIT', 'k', '0', '1'],
-  );
-  t.true(Number(usage?.slice(1)) > 100_000);
-  t.regex(`${refusal}`, /SETBIT needs cluster format 4/);
-});

@@ -1,10 +1,14 @@
-import { viewOf } from '@memdb/protocol';
+import { CollectionType, viewOf } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../src/collections/atomic-database.js';
 import { type Collection, decodeRoot, encodeRoot } from '../../src/collections/collection.js';
+import { Entry, STRING_TYPE } from '../../src/collections/entry.js';
+import { OneKey } from '../../src/collections/one-key.js';
+import { writeWhole } from '../../src/collections/open.js';
 import { type OpenCollection, OpenCollections } from '../../src/collections/open-collections.js';
 import { PageReader, type PageSource } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
-import { PageBodyParser } from '../../src/collections/tree-node.js';
+import { sortableNumber } from '../../src/collections/sortable-number.js';
+import { PageBodyParser, varint } from '../../src/collections/tree-node.js';
 import { latin1Of, PageNameGenerator, type PagePlace } from '../../src/model/page.js';
 import { Span } from '../../src/model/span.js';
 
@@ -29,6 +33,20 @@ export class Replica implements PageSource {
 
   get storedBytes(): number {
     return [...this.bodies.values()].reduce((sum, { length }) => sum + length, 0);
+  }
+
+  /** Stores an atomic database of these strings as release 0.3.0 did: one tree, in the orders of creation, expiry and name. */
+  storeTree(strings: readonly (readonly [name: string, value: string, expiresAtMs?: number])[]): void {
+    const writer = this.newWriter();
+    const keys = new OneKey(writer.reader, Entry.absent());
+    keys.edit('', CollectionType.set, (tree) => {
+      for (const [at, [name, value, expiresAtMs = 0]] of strings.entries()) {
+        tree.put(`c${sortableNumber(at + 1)}`, name);
+        if (expiresAtMs !== 0) tree.put(`e${sortableNumber(expiresAtMs)}${name}`, '');
+        tree.put(`k${name}`, [STRING_TYPE, 1, expiresAtMs, at + 1].map(varint).join('') + value);
+      }
+    });
+    this.accept({ ...writeWhole(keys, writer), type: CollectionType.database }, writer);
   }
 
   newWriter(pageBytesMax = 16_384): PageWriter {
@@ -64,7 +82,6 @@ export class DatabaseProposer {
   readonly replica: Replica;
   readonly writer: PageWriter;
   readonly collections: OpenCollections;
-  hasBuckets = true;
   isShortOfMemory = false;
   nowMs = 0;
   version = 0;
@@ -113,7 +130,7 @@ export class DatabaseProposer {
   settle(): void {
     for (let open = this.open(); ; open = this.open()) {
       const { facts } = open.keys;
-      const isConverted = !this.hasBuckets || (facts.seed !== '' && !facts.isConverting);
+      const isConverted = !facts.isConverting;
       if (isConverted && !open.journalling?.hasJournal && !open.keys.needsCleaning(Number(this.isShortOfMemory)))
         return;
       open.wantedFuel = 1e9;

@@ -50,13 +50,6 @@ for (const [nodes, keys] of [
   });
 }
 
-test('below format 6 a distant listing gets its pages before they time out', async (t) => {
-  const stage = new ZonesStage(70, { nodes: 3, partitions: 64, formats: new Map([['n3', 5]]) });
-  const db = await stage.client('a');
-  await stage.settle(db.setMany(entries(10)));
-  t.is((await stage.settle(all(db.keys()))).length, 10);
-});
-
 test('a wave of partitions whose pages end early skips and repeats no key', async (t) => {
   const stage = new ZonesStage(2, { nodes: 4, partitions: 16 });
   const db = await stage.client('a');

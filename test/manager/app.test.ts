@@ -331,17 +331,14 @@ test('failed logins are rate-limited for a while, and logins are audited', async
   t.is(reported.at(-1), 'info: ops logged in.');
 });
 
-test('a rebalance is previewed and requested, but never sent to a cluster whose nodes could not read it', async (t) => {
+test('a rebalance is previewed and requested', async (t) => {
   const asked: object[] = [];
-  let value = '5';
   const note = async (change: object): Promise<object> => ({ copies: asked.push(change), nodes: [] });
-  const topology = async (): Promise<object> => ({ settings: [{ name: 'format', value }] });
+  const topology = async (): Promise<object> => ({ settings: [] });
   const app = managerApp({ admin: { topology, change: note, preview: note } });
   const statuses = async (): Promise<number[]> => [
     (await app.call('GET', '/topology/preview?kind=rebalance')).status,
     (await app.call('POST', '/topology/rebalance')).status,
   ];
-  t.deepEqual([await statuses(), asked], [[400, 400], []]);
-  value = '6';
   t.deepEqual([await statuses(), asked], [[200, 200], new Array(2).fill({ kind: 'rebalance' })]);
 });

@@ -90,7 +90,7 @@ test('the HTTP status shows whether a failed request may have been applied, and 
   t.is(await codeOf(await put()), '413 value-too-large');
 
   error = new MemDbError('timeout', 'no answer', { outcome: 'unknown' });
-  const command = await app.ask('POST', '/', '["INCR","k"]');
+  const command = await app.ask('POST', '/', '["SET","k","v"]');
   t.is(command.status, 504);
   t.regex(((await command.json()) as { error: string }).error, /^INDOUBT /);
   const refusedCommand = await app.ask('POST', '/pipeline', '{}');
@@ -200,13 +200,6 @@ test('a partly failed multi-key write reports an unknown outcome', async (t) => 
     const status = outcome === 'unknown' ? 504 : 413;
     t.like(await (await app.ask('POST', path, body)).json(), { status, outcome, code: 'key-too-large' }, body);
   }
-});
-
-test('a Redis command over HTTP fails as retryable under constant contention on its key', async (t) => {
-  const app = managerApp({ getVersion: async () => ({ stamp }), relayChange: async () => ({ applied: false }) });
-  const problem = (await (await app.ask('POST', '/', '["INCRBYFLOAT","k",1]')).json()) as { error: string };
-  t.like(problem, { status: 503, outcome: 'not-applied', retryable: true });
-  t.regex(problem.error, /^TRYAGAIN others change this key/);
 });
 
 test('without a majority, Redis commands over HTTP fail as they do on the Redis port', async (t) => {

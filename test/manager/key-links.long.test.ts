@@ -3,7 +3,6 @@ import { setTimeout } from 'node:timers/promises';
 import { Code, ConnectError, createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { type ManagerAccess, startManager } from '@memdb/clustermanager';
-import { getDataClient } from '@memdb/clustermanager/parts/data/data-context.js';
 import { KeyValue, WatchResponse_Kind } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import test, { type ExecutionContext } from 'ava';
 import { WebSocket } from 'ws';
@@ -245,21 +244,6 @@ test('a token follows the rights of its key, and the fixed tokens may do everyth
   manager.setAccess(accessOf(keys));
   while ((await put(token)) === 204) await setTimeout(20);
   t.deepEqual([await put(token), await put(DATA_TOKEN), await put(TOKEN)], [403, 204, 204]);
-});
-
-test('the manager refuses the token of a restricted key while a node may not enforce rights', async (t) => {
-  const { data } = managerApp({});
-  const principal = { role: 'client', name: 'app', clientKeyId: 'app', expiresAtMs: undefined } as const;
-  const clientWith = (isRestricted: boolean, ...statuses: (object | undefined)[]) => {
-    const watcher = { topology: { settings: [] }, nodes: statuses.map((status) => ({ status })) };
-    const keyLinks = { ...data.keyLinks, key: () => ({ isRestricted }) };
-    return getDataClient({ ...data, watcher, keyLinks } as unknown as typeof data, principal);
-  };
-  const upgraded = { keysFile: { digest: '', hasRights: true } };
-  for (const other of [{}, undefined])
-    await t.throwsAsync(clientWith(true, upgraded, other), { code: 'unavailable', message: /upgrade all nodes/ });
-  await t.notThrowsAsync(clientWith(true, upgraded, upgraded));
-  await t.notThrowsAsync(clientWith(false, upgraded, {}));
 });
 
 test('HTTP and gRPC share a limiter, and an idempotency key counts once', async (t) => {

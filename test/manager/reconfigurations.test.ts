@@ -4,14 +4,14 @@ import { partitionOfDatabase } from '../../src/cluster/epochs/application-weight
 import { isReplicaOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { withEvennessNoted } from '../../src/cluster/epochs/even-applications.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
-import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
 import { beginReconfiguration } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { roomRefusalOfRequest } from '../../src/provisioning/reconfiguration-room.js';
 import { type ManagerApp, managerApp } from '../harness/support/manager-app.js';
+import { scattered, unordered } from '../harness/support/old-placements.js';
 import { testUuid } from '../harness/support/test-keys.js';
 import { crowdingApplications } from '../provisioning/staged-applications.js';
 
-function founded(replicationFactor: number, format = 7): WireTopology {
+function founded(replicationFactor: number): WireTopology {
   const records = [1, 2, 3].map((at) => ({
     uuid: testUuid(at),
     address: `h${at}:1`,
@@ -20,7 +20,7 @@ function founded(replicationFactor: number, format = 7): WireTopology {
     host: `h${at}`,
     weight: 1,
   }));
-  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 64, replicationFactor }, 5, format);
+  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 64, replicationFactor }, 5);
 }
 
 /** Its nodes use so many of their 1000 bytes, and each application has 340. */
@@ -94,8 +94,8 @@ test('a leave is refused if a node that would get its data does not answer', asy
 test('the ring says what a rebalance would mend', async (t) => {
   for (const [topology, rebalance] of [
     [founded(3), null],
-    [withFormatVersion(founded(3, 5), 7), 'copysets'],
-    [withFormatVersion(founded(3, 6), 7), 'order'],
+    [scattered(founded(3)), 'copysets'],
+    [unordered(founded(3)), 'order'],
     [crowded(), 'applications'],
   ] as const)
     t.like(await (await managerOf(topology).call('GET', '/ring')).json(), { rebalance });

@@ -72,14 +72,6 @@ test('an orderly stop does not excuse a later run of that node, which has publis
   t.true(subscriber.isClosed);
 });
 
-test('below format 4 an orderly stop closes the subscribers of the other nodes', async (t) => {
-  const stage = new RedisStage({ nodes: 3, formats: new Map([['n2', 3]]) });
-  const subscriber = await subscriberAt(stage, 'news');
-  stage.cluster.shutDown('n3');
-  await stage.world.play(stage.world.nowMs + 100);
-  t.true(subscriber.isClosed);
-});
-
 test('a subscriber of keyspace events outlasts a long absence of another node, during which keys were deleted', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;

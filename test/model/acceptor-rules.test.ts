@@ -104,5 +104,10 @@ test('tombstones are purged up to the lowest limit of any replica, once digests 
   t.is(round.onReplies([reply, reply, { ...reply, table: table.with(0, 1), limit: 70 }]), 'again');
   t.deepEqual(round.request.buckets, { low: 1, high: 0 });
   t.is(round.onReplies([reply, { ...reply, cutoffMs: 400, forgotten: 5 }, reply]), 'agreed');
-  t.deepEqual(round.agreedWatermark, { counter: 70, node: 0, cutoffMs: 400, serial: { counter: 70, forgotten: 5 } });
+  t.deepEqual(round.agreedWatermark, {
+    counter: 70,
+    node: 0,
+    cutoffMs: 400,
+    serial: { counter: 70, forgotten: 5, coversCounters: true },
+  });
 });

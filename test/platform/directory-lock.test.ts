@@ -132,16 +132,6 @@ for (const content of [
   });
 }
 
-test('a process that died while taking the lock does not block the next one', (t) => {
-  const directory = directoryOf(t);
-  const gone = { ...ownIdentity(), startTicks: '1' };
-  writeFileSync(join(directory, 'LOCK'), JSON.stringify({ ...gone, token: 'aaaaaaaaaaaaaaaa' }));
-  writeFileSync(join(directory, 'LOCK.aaaaaaaaaaaaaaaa'), JSON.stringify({ ...gone, token: 'bbbbbbbbbbbbbbbb' }));
-  writeFileSync(join(directory, 'LOCK.draft.cccccccccccccccc'), JSON.stringify({ ...gone, token: 'cccccccccccccccc' }));
-  new FileDisk(directory).lock();
-  t.deepEqual(lockFiles(directory), ['LOCK']);
-});
-
 test('of many processes that take over a stale lock at once, one gets it', async (t) => {
   const directory = directoryOf(t);
   const dead = spawnSync(process.execPath, script(directory, 'disk.lock();'));

@@ -31,17 +31,13 @@ test('nodes that all answer, but cannot reach each other, are not healthy', (t) 
   t.like(healthOf(three, { missing: [3] }, { missing: [3] }, undefined), { level: 'degraded', problems: [] });
 });
 
-test('a warning names the nodes whose keys differ, and those that cannot enforce the rights in them', (t) => {
+test('a warning names the nodes whose keys differ', (t) => {
   const three = topologyOf([1, 2, 3]);
-  const keys = (digest: string, hasRights = false) => ({ keysFile: { digest, hasRights } });
+  const keys = (digest: string) => ({ keysFile: { digest } });
   t.deepEqual(healthOf(three, keys('a'), keys('a'), {}).warnings, []);
   t.regex(
     healthOf(three, keys('b'), keys('a'), keys('a')).warnings.join(),
     /^node 1: the keys differ from those of nodes 2, 3;/,
-  );
-  t.regex(
-    healthOf(three, keys('a', true), {}, {}).warnings.join(),
-    /^nodes 2, 3: the keys differ, since an earlier release/,
   );
 });
 
@@ -86,7 +82,7 @@ test('a warning names the nodes that block a format upgrade, and why', (t) => {
   const old = { release: '0.1.0' };
   const upgraded = { release: '0.3.0', formats: { known: 2, offered: 2 } };
   const held = { ...upgraded, formats: { known: 2, offered: 1 } };
-  const still = 'the cluster still has format 1, in which upgraded nodes purge no deletions';
+  const still = 'the cluster still has format 1';
   t.deepEqual(healthOf(four, old, old, old, old).warnings, []);
   t.like(healthOf(four, old, upgraded, held, old), {
     level: 'ok',

@@ -7,7 +7,6 @@ import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
-import { TEST_NODE_KEYS } from '../harness/support/test-keys.js';
 import { crowdingApplications, operatorOf } from './staged-applications.js';
 
 const LIMIT = 256 * 1024;
@@ -240,24 +239,6 @@ test.serial('a restore that an application would evict is refused, or says so', 
   await t.throwsAsync(stage.restore(), { message: /application cache would hold/ });
   t.regex((await stage.restore({ skipsSizeCheck: true })).shortfalls[0], /evicts what exceeds/);
 });
-
-staged(
-  'amid an upgrade, nobody is told to add the key with which an older node does not start',
-  {
-    nodes: 3,
-    formats: new Map([['n3', 5]]),
-    keysOf: () => ({
-      ...TEST_NODE_KEYS,
-      preferred: (role) => (role === 'apps' ? undefined : TEST_NODE_KEYS.preferred(role)),
-    }),
-  },
-  async (t, stage) => {
-    for (const command of [() => operatorOf(stage).create('shop', SMALL), () => operatorOf(stage).rotate('shop')])
-      await t.throwsAsync(command, {
-        message: /^Applications need cluster format 6: .* Change no keys file until then/,
-      });
-  },
-);
 
 test.serial(
   'a whole restore spreads the applications before their data, and brings back one that was overfull',

@@ -148,11 +148,6 @@ staged(
   },
 );
 
-staged('amid an upgrade, an application keeps its databases', { formats: new Map([['n1', 6]]) }, async (t, stage) => {
-  await operatorOf(stage).create('shop', { memory });
-  await t.throwsAsync(operatorOf(stage).set('shop', { databases: 1 }), { message: /needs cluster format 7/ });
-});
-
 test.serial('an application that gives databases back can be backed up, restored and removed', async (t) => {
   const [from, to] = [3, 1].map((nodes) => new BackupStage(nodes, { awaits: true, nodes }));
   await from.settle(createApplication(from, 'shop', { memory, databases: 2 }).then((db) => db.atomic().set('k', 'v')));

@@ -31,9 +31,10 @@ test('a small key meets a large one without reading it, and large ones are combi
   t.true(sent > 300_000, `${sent}`);
 });
 
-test('a transaction outside an atomic database combines several keys', async (t) => {
+test('a transaction outside an atomic database combines a key with itself, but not with another', async (t) => {
   const stage = new RedisStage({ nodes: 1 });
-  await stage.call('n1', ['SADD', 'a', 'x', 'y'], ['SADD', 'b', 'y']);
-  const replies = await stage.call('n1', ['MULTI'], ['SINTER', 'a', 'b'], ['EXEC']);
-  t.is(`${replies.at(-1)}`, '*1\r\n*1\r\n$1\r\ny\r\n');
+  await stage.call('n1', ['SADD', 'a', 'x'], ['SADD', 'b', 'x']);
+  const replyOf = async (...words: string[]) => `${(await stage.call('n1', ['MULTI'], words, ['EXEC'])).at(-1)}`;
+  t.is(await replyOf('SINTER', 'a', 'a'), '*1\r\n*1\r\n$1\r\nx\r\n');
+  t.regex(await replyOf('SINTER', 'a', 'b'), /^-CROSSSLOT/);
 });

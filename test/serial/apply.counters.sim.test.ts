@@ -10,6 +10,7 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import test from 'ava';
+import { PURGE_TIMING } from '../../src/model/limits.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
@@ -216,8 +217,7 @@ test('serial adds to a counter also work on nodes that run without a disk', (t) 
 });
 
 test('a counter stays readable on all nodes after one Paxos round both adds to it and drops old ids', (t) => {
-  // A later format purges the register meanwhile.
-  const registers = new Registers(21, { formats: new Map([['n1', 5]]) });
+  const registers = new Registers(21, { purgePace: { ...PURGE_TIMING, ageMs: 3_600_000 } });
   const { cluster, world, hash } = registers;
   // The register has no value yet, only the ids of these cancelled adds.
   for (let count = 0; count < 11; count++) t.is(registers.resolve('n1', registers.make(5n)), Resolution.notApplied);

@@ -57,9 +57,9 @@ async function connected({ world, cluster }: Running, name: string): Promise<Cli
 }
 
 /** A ready cluster of three nodes. */
-function running(seed: number, format?: number): Running {
+function running(seed: number): Running {
   const world = new SimWorld(seed);
-  const cluster = new SimCluster(world, { nodes: 3, formats: new Map(format === undefined ? [] : [['n1', format]]) });
+  const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
   cluster.awaitReady();
   return { world, cluster };
@@ -91,14 +91,8 @@ test('a hundred clients add to one counter without delay, and no add has an unkn
 });
 
 test('a hundred clients adding to one counter are all answered while all nodes compete as proposers', (t) => {
-  // From format 5 on, the losers hand their operations to the winner.
-  for (const [seed, format, expectedProposers] of [
-    [1, 4, 3],
-    [2, 4, 3],
-    [3, 4, 3],
-    [1, 5, 1],
-  ]) {
-    const { world, cluster } = running(seed, format);
+  for (const seed of [1, 2]) {
+    const { world, cluster } = running(seed);
     const ports = world.createPorts('clients');
     const adders = Array.from({ length: CLIENTS }, (_, index) => {
       const host = cluster.names[index % cluster.names.length] as string;
@@ -121,7 +115,7 @@ test('a hundred clients adding to one counter are all answered while all nodes c
     const proposers = cluster.names.filter(
       (name) => (cluster.ports(name).telemetry.metric('serial_operations_total') ?? 0) >= CLIENTS,
     );
-    t.is(proposers.length, expectedProposers);
+    t.is(proposers.length, 1, 'the losers hand their operations to the winner');
     t.log(`${counted.length} of ${replies.length} adds are known to count, after ${Math.round(takenMs)} ms`);
     t.true(takenMs < 2000, `${takenMs} ms`);
   }

@@ -2,7 +2,6 @@ import test from 'ava';
 import { clientOn, withClient } from '../client/support/client-stage.js';
 
 const SERIAL = { consistency: 'serial' } as const;
-const FORMAT_7 = new Map(['n1', 'n2', 'n3'].map((name) => [name, 7]));
 
 test('a burst of writes that change nothing needs no retry', (t) =>
   withClient({}, async (db) => {
@@ -15,20 +14,16 @@ test('a burst of writes that change nothing needs no retry', (t) =>
     t.is(db.stats.retries, retries);
   }));
 
-for (const [format, options] of [
-  [8, {}],
-  [7, { formats: FORMAT_7 }],
-] as const)
-  test(`at format ${format}, a failed condition keeps its place behind a write that ends with an error`, (t) =>
-    withClient(options, async (db) => {
-      await db.set('key', 'text', SERIAL);
-      const [, { applied, before }] = await Promise.all([
-        db.change('key', { then: { add: 1 } }).catch(() => {}),
-        db.change('key', { if: { value: 'last' }, then: { set: 'passed' } }),
-        db.set('key', 'last', SERIAL),
-      ]);
-      t.deepEqual([applied, before, await db.get('key', SERIAL)], [false, 'text', 'last']);
-    }));
+test('a failed condition keeps its place behind a write that ends with an error', (t) =>
+  withClient({}, async (db) => {
+    await db.set('key', 'text', SERIAL);
+    const [, { applied, before }] = await Promise.all([
+      db.change('key', { then: { add: 1 } }).catch(() => {}),
+      db.change('key', { if: { value: 'last' }, then: { set: 'passed' } }),
+      db.set('key', 'last', SERIAL),
+    ]);
+    t.deepEqual([applied, before, await db.get('key', SERIAL)], [false, 'text', 'last']);
+  }));
 
 test('writes to many keys of an atomic database need no retry, although it drops the ids that they name', (t) =>
   withClient({}, async (db) => {

@@ -44,13 +44,6 @@ test('short-lived keys, Paxos-managed or not, are garbage-collected even while t
   }
 });
 
-test('deleted Paxos keys are not purged while the cluster is on format version 1', async (t) => {
-  const stage = new RedisStage({ nodes: 3, partitions: 1, formats: new Map([['n3', 1]]) });
-  t.deepEqual(await stage.call('n1', ['SET', 'lock', 'v', 'NX'], ['DEL', 'lock']), [OK, ':1\r\n']);
-  await wait(stage, 40_000);
-  t.is(sumOf(stage, 'serial_tombstones'), 3);
-});
-
 test('the "lru" policy evicts no Paxos keys, and its out-of-memory error names the policy that does', async (t) => {
   const stage = new RedisStage({ ...CACHE, entriesMax: 20, eviction: 'lru' });
   const replies = [];

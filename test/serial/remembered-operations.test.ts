@@ -28,53 +28,42 @@ function countersOf({ span }: DeduplicationList): number[] {
   return listOperations(span.copy()).map(({ stamp }) => stamp.counter);
 }
 
-/** The heads of a state of format 1, and of format 2. */
-function heads(): SerialHead[] {
-  return [false, true].map((isCompact) => Object.assign(new SerialHead(), { isCompact }));
-}
-
-/** 10, 20, … */
 const hundred: readonly number[] = Array.from({ length: 100 }, (_, index) => 10 * (index + 1));
 
 test("a key's deduplication list shrinks to its limit by at most four ids for each new operation", (t) => {
-  for (const head of heads()) {
-    const remembered = remembering(hundred.map((counter) => operation(counter)));
-    for (const counter of [1001, 1002]) {
-      remembered.add(operationOf('change', operation(counter).id), SerialVerdict.applied, counter, 1);
-    }
-    remembered.dropOldestIds(head, 1000, 0, 2);
-    t.deepEqual(countersOf(remembered), [...hundred, 1001, 1002]);
-    t.deepEqual([head.forgotten, head.forgottenRetries, remembered.inferHighestDroppedId(head)], [0, 0, 0]);
-    remembered.dropOldestIds(head, 63, 0, 2);
-    t.deepEqual(countersOf(remembered), [...hundred.slice(8), 1001, 1002]);
-    if (head.isCompact) t.deepEqual([head.forgotten, head.forgottenRetries], [0, 80]);
-    else
-      t.is(remembered.inferHighestDroppedId(head), 90, 'what is not remembered was applied before the oldest that is');
-    remembered.dropOldestIds(head, 92, 0, 2);
-    t.is(remembered.count, 92);
+  const head = new SerialHead();
+  const remembered = remembering(hundred.map((counter) => operation(counter)));
+  for (const counter of [1001, 1002]) {
+    remembered.add(operationOf('change', operation(counter).id), SerialVerdict.applied, counter, 1);
   }
+  remembered.dropOldestIds(head, 1000, 0, 2);
+  t.deepEqual(countersOf(remembered), [...hundred, 1001, 1002]);
+  t.deepEqual([head.forgotten, head.forgottenRetries, remembered.inferHighestDroppedId(head)], [0, 0, 0]);
+  remembered.dropOldestIds(head, 63, 0, 2);
+  t.deepEqual(countersOf(remembered), [...hundred.slice(8), 1001, 1002]);
+  t.deepEqual([head.forgotten, head.forgottenRetries], [0, 80]);
+  // Format 1 marked dropped ids by a `forgotten` of 1.
+  t.is(remembered.inferHighestDroppedId(Object.assign(new SerialHead(), { forgotten: 1 })), 90);
+  remembered.dropOldestIds(head, 92, 0, 2);
+  t.is(remembered.count, 92);
 });
 
 test("a key's deduplication list keeps all recent ids, and drops old ones until eight remain", (t) => {
-  for (const head of heads()) {
-    const remembered = remembering(hundred.map((counter) => operation(counter)));
-    remembered.dropOldestIds(head, 1000, 305, 100);
-    t.deepEqual(countersOf(remembered), hundred.slice(30));
-    remembered.dropOldestIds(head, 1000, 5000, 100);
-    t.deepEqual(countersOf(remembered), hundred.slice(92));
-    remembered.dropOldestIds(head, 1000, 5000, 100);
-    t.is(remembered.count, 8);
-  }
+  const head = new SerialHead();
+  const remembered = remembering(hundred.map((counter) => operation(counter)));
+  remembered.dropOldestIds(head, 1000, 305, 100);
+  t.deepEqual(countersOf(remembered), hundred.slice(30));
+  remembered.dropOldestIds(head, 1000, 5000, 100);
+  t.deepEqual(countersOf(remembered), hundred.slice(92));
+  remembered.dropOldestIds(head, 1000, 5000, 100);
+  t.is(remembered.count, 8);
 });
 
-test('in format version 2 a key drops all old node-assigned operation ids, which clients never query', (t) => {
+test('a key drops all old node-assigned operation ids, which clients never query', (t) => {
   const id = (sequence: number): OperationId => ({ sequence, sessionLow: 2, sessionHigh: 1 });
-  const left = heads().map((head) => {
-    const remembered = remembering(hundred.map((counter) => ({ ...operation(counter), id: id(counter - 1) })));
-    remembered.dropOldestIds(head, 1000, 5000, 100);
-    return remembered.count;
-  });
-  t.deepEqual(left, [8, 0]);
+  const remembered = remembering(hundred.map((counter) => ({ ...operation(counter), id: id(counter - 1) })));
+  remembered.dropOldestIds(new SerialHead(), 1000, 5000, 100);
+  t.is(remembered.count, 0);
 });
 
 test('the id of a recent failed or cancelled operation is kept, even if the version that it read is old', (t) => {
@@ -82,23 +71,21 @@ test('the id of a recent failed or cancelled operation is kept, even if the vers
     [SerialVerdict.failed, 5],
     [SerialVerdict.cancelled, 0],
   ]) {
-    for (const head of heads()) {
-      const remembered = remembering(
-        hundred.map((sequence) => ({ id: clientOperationId(sequence, 1, 2), stamp: { counter, node: 1 }, verdict })),
-      );
-      remembered.dropOldestIds(head, 1000, 10, 100);
-      t.is(head.forgotten, 0);
-      remembered.dropOldestIds(head, 1000, 305, 100);
-      t.deepEqual([head.forgotten, head.forgottenRetries], [300, 300]);
-    }
+    const head = new SerialHead();
+    const remembered = remembering(
+      hundred.map((sequence) => ({ id: clientOperationId(sequence, 1, 2), stamp: { counter, node: 1 }, verdict })),
+    );
+    remembered.dropOldestIds(head, 1000, 10, 100);
+    t.is(head.forgotten, 0);
+    remembered.dropOldestIds(head, 1000, 305, 100);
+    t.deepEqual([head.forgotten, head.forgottenRetries], [300, 300]);
   }
 });
 
 test('a key records the highest dropped operation id whose delayed first attempt may still arrive', (t) => {
-  for (const head of heads()) {
-    remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).dropOldestIds(head, 10, 0, 5);
-    t.is(head.forgotten, 199);
-  }
+  const head = new SerialHead();
+  remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).dropOldestIds(head, 10, 0, 5);
+  t.is(head.forgotten, 199);
 });
 
 test('a counter keeps the result of each Paxos add until the id of that add is dropped', (t) => {

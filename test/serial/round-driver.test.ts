@@ -36,7 +36,7 @@ class DriverFixture {
       options: {
         self: 1,
         generation: 1,
-        sets: { format: 1, ofHash: () => SET },
+        sets: { ofHash: () => SET, preferenceListOfHash: () => Uint16Array.from(SET.members) },
         lamport: { next: () => 10 },
         store: { lastLsn: LAST_LSN },
         ballots: this.#ballots,
@@ -54,7 +54,7 @@ class DriverFixture {
           accept: () => this.asked.push('accept 1'),
         },
       },
-      router: { rule: { rivalOf: () => 0, mayBid: () => true } },
+      router: { directory: { rivalOf: () => 0, mayBid: () => true } },
       reachable: () => this.alive,
       roundTripMsOf: () => this.roundTripMs,
       begin: (quorumRequest: QuorumRequest) => {

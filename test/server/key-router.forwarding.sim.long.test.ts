@@ -1,5 +1,5 @@
 import test from 'ava';
-import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
+import { FORMAT_HIGHEST, FORMAT_OLDEST } from '../../src/model/cluster-format.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -29,29 +29,27 @@ test('no forwarded write fails or is overtaken when its replica changes on the w
   }
 });
 
-for (const format of [2, 3]) {
-  test(`commands wait at a proposer that has yet to learn of the upgrade from format ${format}`, async (t) => {
-    const formats = new Map([['n2', format]]);
-    const stage = new RedisStage({ nodes: 3, formats });
-    const { cluster, world } = stage;
-    await stage.call('n3', ['INCR', 'count']);
-    const { epochs } = cluster.node('n3');
-    const withheld: Uint8Array[] = [];
-    Object.assign(epochs ?? {}, {
-      learnDecidedEpoch: (encoded: Uint8Array) => withheld.push(Uint8Array.from(encoded)),
-    });
-    cluster.crash('n2', { powerLoss: false });
-    formats.clear();
-    cluster.start(['n2']);
-    t.true(world.runUntil(() => cluster.node('n1').replication?.sets.format === FORMAT_HIGHEST, world.nowMs + 30_000));
-    const replies = stage.send('n1', [
-      ['SETBIT', 'count', '6', '1'],
-      ['HGETDEL', 'count', 'FIELDS', '1', 'f'],
-    ]);
-    await world.play(world.nowMs + 100);
-    Reflect.deleteProperty(epochs ?? {}, 'learnDecidedEpoch');
-    for (const encoded of withheld) epochs?.learnDecidedEpoch(encoded);
-    await stage.until(() => replies.length === 2);
-    t.regex(replies.join(''), /^:0\r\n-WRONGTYPE/);
+test('commands wait at a proposer that has yet to learn of an upgrade', async (t) => {
+  const formats = new Map([['n2', FORMAT_OLDEST]]);
+  const stage = new RedisStage({ nodes: 3, formats });
+  const { cluster, world } = stage;
+  await stage.call('n3', ['INCR', 'count']);
+  const { epochs } = cluster.node('n3');
+  const withheld: Uint8Array[] = [];
+  Object.assign(epochs ?? {}, {
+    learnDecidedEpoch: (encoded: Uint8Array) => withheld.push(Uint8Array.from(encoded)),
   });
-}
+  cluster.crash('n2', { powerLoss: false });
+  formats.clear();
+  cluster.start(['n2']);
+  t.true(world.runUntil(() => cluster.node('n1').replication?.sets.format === FORMAT_HIGHEST, world.nowMs + 30_000));
+  const replies = stage.send('n1', [
+    ['SETBIT', 'count', '6', '1'],
+    ['HGETDEL', 'count', 'FIELDS', '1', 'f'],
+  ]);
+  await world.play(world.nowMs + 100);
+  Reflect.deleteProperty(epochs ?? {}, 'learnDecidedEpoch');
+  for (const encoded of withheld) epochs?.learnDecidedEpoch(encoded);
+  await stage.until(() => replies.length === 2);
+  t.regex(replies.join(''), /^:0\r\n-WRONGTYPE/);
+});

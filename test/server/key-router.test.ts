@@ -23,7 +23,7 @@ function nodeBehind() {
     deadlines: { isOverdue: () => true },
     reach: { needsRelay: () => false },
     router: {
-      rule: { route: () => state.proposer },
+      directory: { route: () => state.proposer },
       submit: (_: SerialOperation, to: number) => state.sentTo.push(to),
     },
     coordinator: {

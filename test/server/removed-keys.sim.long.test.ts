@@ -14,11 +14,11 @@ const OPS: SharedKey = { ...TEST_KEYS.admin, role: 'admin' };
 const OTHER_SECRET = new Uint8Array(32).fill(9);
 const NEW_PEERS: SharedKey = { id: 'new-peers', role: 'node', secret: OTHER_SECRET };
 
-function running(nodes: number, seed: number, formats: ReadonlyMap<string, number> = new Map()) {
+function running(nodes: number, seed: number) {
   const world = new SimWorld(seed);
   const rings = new Map<string, KeyRing>();
   const keysOf = (name: string): KeyRing => rings.set(name, rings.get(name) ?? testKeyRing()).get(name) as KeyRing;
-  const cluster = new SimCluster(world, { nodes, keysOf, formats });
+  const cluster = new SimCluster(world, { nodes, keysOf });
   cluster.start();
   cluster.awaitReady();
   /** Replaces the key rings and reloads. The secrets are copied, as they are when the file is read again. */
@@ -67,32 +67,6 @@ for (const [what, change] of Object.entries(CHANGES)) {
     }
   });
 }
-
-test('rotating the node key beside a node of an older format fails no write, and leaves no connection with the old key', (t) => {
-  const { cluster, writeKeys, pass } = running(3, 2, new Map([['n3', 5]]));
-  const session = new SimSession(cluster);
-  const clients = cluster.names.map((name) => session.to(name));
-  const outcomes: string[] = [];
-  let sent = 0;
-  const write = (ms: number): void => {
-    for (let passed = 0; passed < ms; passed += 20) {
-      for (const client of clients) {
-        client.set(`k${sent++}`, 'v', LEVEL.quorum, ({ error }) => outcomes.push(error?.code ?? 'ok'));
-      }
-      pass(20);
-    }
-  };
-  for (const keys of [[PEERS, NEW_PEERS], [NEW_PEERS, PEERS], [NEW_PEERS]]) {
-    writeKeys(cluster.names, [...keys, APP]);
-    write(keys.length === 1 ? 4000 : 200);
-  }
-  pass(2500);
-  t.deepEqual([outcomes.length, [...new Set(outcomes)]], [sent, ['ok']]);
-  for (const name of cluster.names) {
-    const keys = [...(cluster.node(name).server?.sessions ?? [])].map(({ keyId }) => keyId);
-    t.deepEqual([...new Set(keys)].sort(), [APP.id, NEW_PEERS.id]);
-  }
-});
 
 test('rotating the node key ends no link, between distant zones and while a node is down', async (t) => {
   for (const seed of [1, 2, 3]) t.deepEqual((await simulateKeyRotations({ seed })).broken, []);

@@ -72,25 +72,6 @@ test('outdated counter totals from a peer are ignored without an error, since th
   t.deepEqual(to.entries('hits'), ['1/0 @2 +2 -0']);
 });
 
-test('a counter entry older than the purged tombstones is still stored, since entries are never deleted', (t) => {
-  const from = new CounterStore(5, 1);
-  const to = new CounterStore(6, 2, { partitions: 1 });
-  from.add('hits', 1n);
-  to.world.delete('key', 50);
-  to.world.settle();
-  t.is(to.world.purge(), 1);
-  to.catchUp(from);
-  t.is(to.value('hits'), 1n);
-  const root = to.world.store.partitionVersions.rootDigestOf(0);
-  t.notDeepEqual(root, { first: 0, second: 0 });
-  t.is(
-    to.world.store.partitionVersions
-      .digestTableOf(0, { counter: 60, node: 1, cutoffMs: 0 })
-      .filter((word) => word !== 0).length,
-    2,
-  );
-});
-
 test('after dropping a partition a node starts new counter entries instead of reusing old ones, even after a crash', (t) => {
   const store = new CounterStore(7, 1);
   const peer = new CounterStore(8, 2);

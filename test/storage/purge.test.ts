@@ -6,7 +6,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 const ONE = { partitions: 1 };
 
 function watermarkAt(counter: number, cutoffMs: number): Watermark {
-  return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0 } };
+  return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0, coversCounters: true } };
 }
 
 test('after a tombstone is purged, a late write with a timestamp up to the purge bound is still rejected', (t) => {

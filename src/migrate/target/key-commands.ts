@@ -144,7 +144,6 @@ export class KeyCommands {
     );
     if (guard.length !== 0 && replies.length === 0)
       throw new MarkerLostError(`another restore, or a flush, has emptied the database`);
-    // A node of an older release answers `memdb.long` with an error.
     return replies.slice(-commands.length);
   }
 }

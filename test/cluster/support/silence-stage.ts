@@ -6,7 +6,6 @@ import type { SimZones } from '../../harness/simulator/world/sim-zones.js';
 import type { Words } from '../../redis/support/raw-redis.js';
 
 export const NODES: readonly string[] = ['n1', 'n2', 'n3'];
-export const FORMAT_7: Partial<SimClusterOptions> = { formats: new Map(NODES.map((name) => [name, 7])) };
 export const LONGEST_MS = 250;
 /** After so long without work, a node rests. */
 export const REST_MS = 3000;

@@ -101,7 +101,7 @@ export const BUCKET_MUTANTS: readonly Mutant[] = [
   {
     name: 'conversion-revives-keys',
     why: 'The conversion moves a key of the tree over a newer version.',
-    workload: 'atomic-reads-upgrade4',
+    test: 'test/collections/atomic-database.test.ts',
     file: `${BUCKETS}/bucket-keys.js`,
     find: 'if (this.#lastSlot !== NO_SLOT) continue;',
     replace: '',

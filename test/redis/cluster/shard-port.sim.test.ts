@@ -88,11 +88,6 @@ test('behind a load balancer the map names only that, and counts cover all nodes
   t.deepEqual([ownSlots, counts, `${clients}`.match(/^id=/gm)?.length], [slots, ['news', 1], 2]);
 });
 
-test('below cluster format 5 a node names only itself', async (t) => {
-  const { connect } = await start({ formats: new Map(HOSTS.map((host) => [host, 4])), sentinel: true });
-  t.regex(`${await (await connect('n2'))('cluster slots')}`, /^0,16383,n2,7000,\w{40},$/);
-});
-
 test("the shard is database 16, or a key's first, and no command leaves it", async (t) => {
   const { connect } = await start();
   const [shard, shop, plain] = [

@@ -74,13 +74,12 @@ test('more databases have settings than a topology has room for, also after a re
   t.deepEqual(await stage.call('n2', ['DBSIZE']), [':9\r\n']);
 });
 
-test('a limit is refused with the reason in an older format, for database 0, and in a form that is too long', (t) => {
-  const refusal = (format: number, name: string, value: string) => {
-    const { cluster } = new RedisStage({ nodes: 1, formats: new Map([['n1', format]]) });
+test('a limit is refused with the reason for database 0, and in a form that is too long', (t) => {
+  const refusal = (name: string, value: string) => {
+    const { cluster } = new RedisStage({ nodes: 1 });
     return `${cluster.node('n1').reconfigurer?.submit({ kind: 'set', name, value }, false)}`;
   };
-  t.regex(refusal(4, 'database.16.max_memory', '1MiB'), /needs cluster format 5; upgrade all nodes/);
-  t.regex(refusal(5, 'database.0.max_memory', '1MiB'), /only the atomic databases 16 to 255/);
-  t.regex(refusal(5, 'database.40.maxmemory', '1MiB'), /did you mean database\.40\.max_memory\?/);
-  t.regex(refusal(5, 'database.16.max_memory', '1.00000000000 MiB'), /as "1MiB"/);
+  t.regex(refusal('database.0.max_memory', '1MiB'), /only the atomic databases 16 to 255/);
+  t.regex(refusal('database.40.maxmemory', '1MiB'), /did you mean database\.40\.max_memory\?/);
+  t.regex(refusal('database.16.max_memory', '1.00000000000 MiB'), /as "1MiB"/);
 });

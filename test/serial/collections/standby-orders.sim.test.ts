@@ -107,11 +107,3 @@ test('a busy proposer fills a tree without further requests', (t) =>
     isOver = true;
     await writers;
   }));
-
-test('a cluster of format 7 tells no node of the scopes of an atomic database', (t) =>
-  withClient({ formats: new Map([['n1', 7]]) }, async (db, cluster) => {
-    await store(db, ordersOf(0, 10));
-    await readAll(db);
-    await pass(cluster, 2000);
-    t.is(cluster.names.filter((name) => indexBytesAt(cluster, name) !== 0).length, 1);
-  }));

@@ -37,7 +37,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
 };
 
 export async function callTypeScript({ operation, key, nodes, timeoutMs }: Case, url: string): Promise<CallResult> {
-  const db = await connect(url, { timeoutMs, connectTimeoutMs: 60_000 });
+  const db = await connect(url, { timeoutMs, connectTimeoutMs: 60_000, repeatWrites: false });
   while (db.stats.connections < nodes) await setTimeout(2);
   return { result: await resultText(OPERATIONS[operation](db, key)), close: () => db.close() };
 }

@@ -4,7 +4,6 @@ import { connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { DEFAULT_LIMITS } from '../../../src/cli/commands/import-dry-run.js';
 import { readSizeLimits } from '../../../src/migrate/target/size-limits.js';
-import { withoutOrigin } from '../../harness/support/export-text.js';
 import { fileOfValue } from '../../rdb/samples.js';
 import { LIBRARY } from './every-type.js';
 import { freePorts } from './free-ports.js';
@@ -27,12 +26,12 @@ function withoutProgress(result: { readonly stderr: string }) {
   return { ...result, stderr: result.stderr.replace(/^memdb: \d+ so far\n/gm, '') };
 }
 
-test('a dry run names what would not work, and an import into an older cluster names what it leaves out', async (t) => {
+test('a dry run names what would not work', async (t) => {
   if (lacksRedis(t)) return;
   const [port, node] = [await freePorts(t, 1), await prepare(t)];
   const [redis] = await Promise.all([
     startRedis(t, port, SOURCE_WORDS),
-    start(t, node, ['--set', 'cluster.format=3', '--set', 'cluster.partitions=4', '--set', 'limits.max_value=1KiB']),
+    start(t, node, ['--set', 'cluster.partitions=4', '--set', 'limits.max_value=1KiB']),
   ]);
   const run = (...words: string[]) =>
     runMemDb(t, [...words], { directory: node.directory, environment: { MEMDB_URL: node.url } });
@@ -53,24 +52,10 @@ test('a dry run names what would not work, and an import into an older cluster n
     /^keys +4: /m,
     /^database +an atomic one .*MULTI \(1\)/m,
     /^lacking commands .*SWAPDB \(1\)/m,
-    /^lacking types +1 consumer group, since .*\n +1 function library, since/m,
     /^above a limit +key "long": .*2000 bytes, and limits.max_value is 1024/m,
   ])
     t.regex(`${stdout}`, row);
   t.is(`${(await run('export')).stdout}`, '');
-
-  await redis.del('long');
-  const line =
-    '{"key":"h","type":"hash","elements":[["a","1","2100-01-01T00:00:00Z"],["gone","2","2001-01-01T00:00:00Z"]]}';
-  writeFileSync(join(node.directory, 'h.jsonl'), line);
-  t.regex(`${(await run('import', 'h.jsonl')).stdout}`, /^1 key stored; 1 expiry of a hash field left out, since/);
-  t.is(withoutOrigin((await run('export')).stdout), '{"key":"h","type":"hash","elements":[["a","1"]]}\n');
-  const imported = await run(...from);
-  t.regex(
-    `${imported.stdout}`,
-    /^3 keys stored; 1 function library left out, since .*; 1 consumer group left out, since/,
-  );
-  t.regex(imported.stderr, /library "sums" is left out\n.*key "events" is stored without 1 consumer group/);
 });
 
 test('a dry run estimates the keys and their memory from a sample, and needs no cluster', async (t) => {

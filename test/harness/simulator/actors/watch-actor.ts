@@ -145,8 +145,7 @@ export class WatchActor {
         else this.#requestNext(watch, isNew);
       },
       (error: MemDbError) => {
-        // `not-supported` is expected while a node of an older release runs.
-        if (error.code !== 'not-supported') broken.add(`${this.#name}: ${error.stack}`);
+        broken.add(`${this.#name}: ${error.stack}`);
         world.at(world.nowMs + 100, () => this.#requestNext(watch));
       },
     );

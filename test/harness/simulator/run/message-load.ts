@@ -1,3 +1,4 @@
+import { imposeEpoch, scattered } from '../../support/old-placements.js';
 import { libraryClient } from '../actors/connections.js';
 import { RedisStage } from '../world/redis-stage.js';
 
@@ -14,11 +15,11 @@ export interface MessageLoad {
   readonly cache: number;
 }
 
-/** Counts the messages of a cluster in virtual time. One that begins in format 5 has scattered placement. */
+/** Counts the messages of a cluster in virtual time. */
 export async function messageLoad(nodes: number, isScattered: boolean): Promise<MessageLoad> {
-  const formats = new Map(Array.from({ length: isScattered ? nodes : 0 }, (_, at) => [`n${at + 1}`, 5]));
-  const stage = new RedisStage({ nodes, formats, partitions: 256 });
+  const stage = new RedisStage({ nodes, partitions: 256 });
   const { world, cluster } = stage;
+  if (isScattered) imposeEpoch(cluster, scattered);
   const count = async (parts: number, run: () => Promise<unknown>): Promise<number> => {
     const before = world.network.messages;
     await run();

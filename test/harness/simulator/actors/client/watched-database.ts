@@ -25,20 +25,11 @@ export class WatchedDatabase extends Incidents {
     this.useDatabase(DATABASE);
     this.#writer = new Program(context, 'watched.writer');
     this.#watchers = [1, 2].map((at) => ({ program: new Program(context, `watched.${at}`), copy: new Set() }));
-    for (const { program, copy } of this.#watchers) void this.#watch(program, copy, undefined);
+    for (const { program, copy } of this.#watchers) void this.#follow(program, copy, undefined);
   }
 
   get activity(): Record<string, number> {
     return { database_events: this.#events };
-  }
-
-  /** A watch ends with an error at a node of an earlier release, and in an earlier format. */
-  async #watch(program: Program, copy: Set<string>, from: string | undefined): Promise<void> {
-    await this.#follow(program, copy, from).catch(async (error) => {
-      if (!/upgrade all nodes/.test(error.message)) throw error;
-      await this.pause(STEP_MS);
-      void this.#watch(program, copy, undefined);
-    });
   }
 
   async #follow(program: Program, copy: Set<string>, from: string | undefined): Promise<void> {
@@ -52,7 +43,7 @@ export class WatchedDatabase extends Incidents {
       const missed = this.#lasting.slice(0, this.#lastingBefore.get(key)).find((earlier) => !copy.has(earlier));
       if (missed !== undefined && kind === 'put')
         this.context.broken.add(`${program.name} has ${key}, and has missed it`, missed);
-      if (this.random.chance(0.02)) return void this.#watch(program, copy, token);
+      if (this.random.chance(0.02)) return void this.#follow(program, copy, token);
     }
   }
 
