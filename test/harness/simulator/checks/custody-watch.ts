@@ -21,7 +21,7 @@ export interface Promised {
   readonly stamp: SeenStamp;
   /** The version is a deletion, may expire, or was read as absent. A replica without a value then counts as a holder. */
   readonly isAbsent: boolean;
-  /** It is a Paxos state. A later promise rewrites its record, which therefore need not be durable. */
+  /** It is a Paxos state. */
   readonly isSerial?: boolean;
 }
 
@@ -317,10 +317,10 @@ export class CustodyWatch {
   }
 
   /** Whether a node holds a version durably, or a newer one. */
-  #holds(key: string, version: ReplicaVersion, { stamp, isAbsent, isSerial }: Promised): boolean {
+  #holds(key: string, version: ReplicaVersion, { stamp, isAbsent }: Promised): boolean {
     if (version === 'down' || this.#world.disk(version.node).isDamaged) return true;
     const order = orderOf(version.stamp, stamp);
-    if (order > 0 || (order === 0 && (version.durable || isSerial === true))) return true;
+    if (order > 0 || (order === 0 && (version.durable || version.isSerial))) return true;
     const hasNone = version.text() === undefined;
     // The stamp may be a purge watermark.
     if (isAbsent && (version.expires || hasNone)) return true;

@@ -25,6 +25,8 @@ export interface HeldVersion {
   readonly expiresAtMs: number;
   /** The node calls the record durable, and its simulated disk confirms that. */
   readonly durable: boolean;
+  /** The record is a Paxos state, which each promise and round rewrites with the same stamp. */
+  readonly isSerial: boolean;
   /** The value as text; undefined for a tombstone or an absent key. */
   text(): string | undefined;
 }
@@ -72,7 +74,16 @@ export function versionAt(
   const expiresAtMs = isThere ? found.expiresAtMs : 0;
   const durable = !isThere || (found.durable && isOnDisk(world, cluster, name, found));
   const text = isThere ? textOf(found) : () => undefined;
-  return { node: name, stamp, absent: !isThere, expires: expiresAtMs !== 0, expiresAtMs, durable, text };
+  return {
+    node: name,
+    stamp,
+    absent: !isThere,
+    expires: expiresAtMs !== 0,
+    expiresAtMs,
+    durable,
+    isSerial: found.serial,
+    text,
+  };
 }
 
 function versionsOf(
