@@ -107,7 +107,7 @@ staged(
   async (t, stage) => {
     const { db, world, cluster } = stage;
     const results = new Set<string>();
-    for (let delayMs = 0; delayMs < 6; delayMs += 0.25) {
+    for (let delayMs = 0; delayMs < 20; delayMs += delayMs < 6 ? 0.25 : 1) {
       const counter = db.counter(`c${delayMs}`);
       await addPlainly(counter, 1n, 'all');
       world.at(world.nowMs + delayMs, () => {

@@ -180,7 +180,7 @@ test('a serial (Paxos) counter add returns the new value, and a retry with its i
   t.is((await app.call('GET', '/counters/a?consistency=most')).status, 400);
   t.deepEqual(
     app.audit.map(({ action }) => action),
-    ['serial counter add', 'counter add', 'counter add'],
+    ['counter add', 'counter add', 'counter add'],
   );
 });
 

@@ -214,7 +214,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'A counter read skips read repair, so the next read may miss an entry that only one replica holds.',
     workload: 'counters',
     file: READS,
-    find: 'id !== 0 && read.isQuorum(read.holders))',
+    find: 'id !== 0 && read.isQuorum(read.confirmed))',
     replace: 'id !== 0)',
   },
   {
