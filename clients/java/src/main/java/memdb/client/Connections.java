@@ -182,9 +182,18 @@ final class Connections implements Link.Owner {
     return refusalOfKey() != null && nodes.values().stream().allMatch(node -> node.isRefused);
   }
 
-  /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */
+  /** Refuses a format that is too old. Ignores other clusters, whose nodes may have taken over an address. */
   private void judge(Placement placement, Link link) {
-    if (engine.clusterId.equals(Handshake.NO_CLUSTER)) {
+    if (placement.format() < Wire.FORMAT_OLDEST) {
+      MemDbException error = new MemDbException(ErrorCode.UNSUPPORTED_VERSION, "The cluster at " + link.address
+          + " has format " + placement.format() + ", and this client needs format " + Wire.FORMAT_OLDEST
+          + " or higher. Upgrade all nodes, and leave cluster.format at \"auto\"; until then use the client of their"
+          + " release.");
+      request.lastError = error;
+      link.drain();
+      if (topology == null) engine.onOpened(error);
+      else engine.callbacks.tell(listener -> listener.onError(error));
+    } else if (engine.clusterId.equals(Handshake.NO_CLUSTER)) {
       if (check != null) return;
       check = new ContactCheck(engine, link, placement, (clusterId, links) -> {
         engine.clusterId = clusterId;

@@ -46,7 +46,7 @@ final class Dispatcher {
     } else if (operation.era != Operation.ANY_ERA && operation.era != engine.session.era) {
       operations.fail(operation, Failures.reset());
     } else {
-      if (operation.isWrite() && operation.window == 0 && routes.takesTerms && engine.settings.repeatWrites()) {
+      if (operation.isWrite() && operation.window == 0 && engine.settings.repeatWrites()) {
         operation.window = Terms.WINDOW;
       }
       operation.route(routes);
@@ -141,9 +141,7 @@ final class Dispatcher {
   }
 
   void onRefused(Operation<?> operation, Link link, MemDbException refusal) {
-    // Operations since release 0.6.0 have no bit, so only that release's message shows its age.
-    boolean isUnknown = (Wire.featureOf(operation.request.opcode()) & ~link.peer.features()) != 0
-        || refusal.getMessage().contains("does not know operation");
+    boolean isUnknown = refusal.getMessage().contains("does not know operation");
     boolean isTooOld = isUnknown && !refusal.isRetryable();
     MemDbException error = isTooOld ? Failures.olderNode(link.node(), refusal) : refusal;
     if (operation.overcomes(error)) return;
@@ -181,7 +179,7 @@ final class Dispatcher {
     }
   }
 
-  /** Finds a silent node also below cluster format 8, and one that has spoken since the request was sent. */
+  /** Finds a silent node that has spoken since the request was sent. */
   private void leaveIfSilent(Operation<?> operation, Link link) {
     boolean isQueued = operation.state == Operation.State.QUEUED;
     // These expect no prompt reply of their own, so pings and other requests show whether the node is silent.

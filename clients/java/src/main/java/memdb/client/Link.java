@@ -174,15 +174,14 @@ final class Link {
     // At least 1, since 0 would mean that the request has no deadline.
     long deadlineMs = Math.max(1, Math.round(operation.deadlineMs - engine.loop.nowMs()));
     Session session = engine.session;
-    byte[] body = request.bodyFor(peer.features());
+    byte[] body = request.body();
     operation.sentAtMs = engine.loop.nowMs();
     operation.sentAtCounter = session.counter;
     operation.sentBytes = bytes;
     if (operation.window != 0) operation.terms = operation.termsOfWrite(session.counter);
     transport.send(new OutgoingFrame(
         request.opcode(), 0, lastCorrelation, deadlineMs, session.counter, session.epoch, body, operation.terms));
-    boolean takesProbes = engine.dispatcher.routes != null && engine.dispatcher.routes.takesTerms;
-    if (takesProbes && operation.kind != Request.Kind.OWN) engine.dispatcher.silence.watch(this);
+    if (engine.dispatcher.routes != null && operation.kind != Request.Kind.OWN) engine.dispatcher.silence.watch(this);
   }
 
   /** Shrinks the window after an overloaded refusal. If no other request is in flight, sending also pauses. */

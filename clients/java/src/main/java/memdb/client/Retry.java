@@ -16,7 +16,7 @@ final class Retry {
 
   private Retry() {}
 
-  /** Whether a request of this kind may go to another node without an answer, whatever the cluster's format. */
+  /** Whether a request of this kind may go to another node without an answer. */
   static boolean mayMove(Request.Kind kind) {
     return kind != Request.Kind.OWN && !kind.acts();
   }

@@ -12,8 +12,6 @@ final class Routes {
   final Topology topology;
   final int replicas;
   final List<Dialer> nodes;
-  /** Whether writes may have terms. The nodes of such a cluster also answer probes. */
-  final boolean takesTerms;
   private final int hashSeed;
   private final int[] owners;
   /** The preference lists with the replicas of nearer zones first. */
@@ -30,7 +28,6 @@ final class Routes {
     topology = placement.topology();
     replicas = topology.replicas();
     hashSeed = placement.hashSeed();
-    takesTerms = placement.format() >= Wire.FORMAT_OF_TERMS;
     owners = placement.owners();
     nearestFirst = owners.clone();
     readers = new int[topology.partitions()];

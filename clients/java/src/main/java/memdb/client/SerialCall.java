@@ -141,10 +141,7 @@ final class SerialCall<T> extends Call<T> {
     sequence = engine.session.counter;
     answered = engine.session.answered;
     answered.track(sequence);
-    Routes routes = engine.dispatcher.routes;
-    // The format that has terms is also the first in which an add has a place for the range.
-    boolean takesRange = !request.target().isCounter() || (routes != null && routes.takesTerms);
-    sent = takesRange ? answered.addRangeTo(request) : request;
+    sent = answered.addRangeTo(request);
     sendCopy();
   }
 
@@ -195,7 +192,7 @@ final class SerialCall<T> extends Call<T> {
     }
     // The key does not remember this answer, so it could not keep the earlier write from passing it.
     boolean isEarly = place != null && place.isBehindWrite() && place.earlier.isInDoubt;
-    if (isEarly && !isRepeated && !answer.isApplied() && engine.dispatcher.routes.takesTerms) {
+    if (isEarly && !isRepeated && !answer.isApplied()) {
       staleness = Failures.followed(null);
       stays++;
       sendCopy();

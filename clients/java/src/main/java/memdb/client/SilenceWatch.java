@@ -88,13 +88,13 @@ final class SilenceWatch {
 
   /** Keeps calls from a node that is connected again, since it is slow while it catches up. */
   void onReturned(Link link) {
-    link.isUnavailable = engine.dispatcher.routes != null && engine.dispatcher.routes.takesTerms;
+    link.isUnavailable = engine.dispatcher.routes != null;
   }
 
-  /** Uses an unavailable node again: once it answers a probe, or on trial if it is too old. */
+  /** Uses an unavailable node again once it answers a probe. */
   void reconsider(Link link) {
     Routes routes = engine.dispatcher.routes;
-    if (routes == null || !routes.takesTerms) link.isUnavailable = false;
+    if (routes == null) link.isUnavailable = false;
     else if (link.takesPing() && engine.loop.nowMs() >= link.readyAtMs + RETURN_MS) {
       engine.dispatcher.ask(link, PROBE, PROBE_TIMEOUT_MS,
           Receiver.soon(engine.loop, pong -> link.isUnavailable = false, error -> {}));

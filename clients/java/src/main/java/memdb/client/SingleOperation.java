@@ -40,7 +40,7 @@ final class SingleOperation<T> extends Operation<T> {
     }
     if (place != null && lastError != null && endIfFollowed()) return;
     // A hedge has no place of its own, but must not pass the later writes either.
-    if (caller != null && caller.place != null && routes.takesTerms) {
+    if (caller != null && caller.place != null) {
       long followedUpTo = operations.order.followedUpTo(caller.place, caller.sequence);
       terms = new Terms(Terms.NONE, 0, Terms.NONE, followedUpTo, caller.place.predecessor());
     }

@@ -61,22 +61,12 @@ final class Wire {
   static final int OPTION_ANSWERED = 64;
   static final int OPTION_EXPIRES_AT = 128;
 
-  static final int FEATURE_DEADLINE = 512;
-  private static final int FEATURE_CHANGE = 1024;
-  private static final int FEATURE_COUNTER_SCAN = 2048;
-  private static final int FEATURE_WATCH = 4096;
   static final int FEATURE_DISKLESS = 16_384;
-  static final int FEATURE_EXPIRES_AT = 65_536;
-  static final int FEATURE_ANSWERED = 131_072;
-  static final int FEATURE_COLLECTIONS = 262_144;
-  static final int FEATURE_ENDINGS = 8_388_608;
-  /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
-  static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN
-      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_ANSWERED | FEATURE_COLLECTIONS
-      | FEATURE_ENDINGS;
+  /** The feature bits that a client offers (PROTOCOL.md, "Versions and features"). */
+  static final int FEATURES = 0x875fff;
 
-  /** From this cluster format on, writes may have terms, and nodes answer probes. */
-  static final int FORMAT_OF_TERMS = 8;
+  /** The oldest cluster format in which this client works. */
+  static final int FORMAT_OLDEST = 8;
   /** The body of a ping that is a probe. */
   static final byte PROBE_BYTE = 0x3f;
   static final int ALL_REPLIES = 255;
@@ -100,16 +90,4 @@ final class Wire {
   static final String LASTING_MARK = " (waiting does not help)";
 
   private Wire() {}
-
-  /** The feature bit that a node needs for this opcode; 0 if the first release has it. */
-  static int featureOf(int opcode) {
-    return switch (opcode) {
-      case CHANGE -> FEATURE_CHANGE;
-      case QUERY, EXECUTE -> FEATURE_COLLECTIONS;
-      case COUNTER_SCAN -> FEATURE_COUNTER_SCAN;
-      case COUNTER_ADD_EXPIRING, COUNTER_DELETE, COUNTER_PARTS -> FEATURE_ENDINGS;
-      case WATCH -> FEATURE_WATCH;
-      default -> 0;
-    };
-  }
 }

@@ -51,9 +51,8 @@ class AnsweredIdsTest extends WithFakeNodes {
   }
 
   /** The body of a tryAdd that follows an answered write. */
-  private byte[] bodyOfAdd(int format) {
+  private byte[] bodyOfAdd() {
     cluster = new FakeCluster(1, 1);
-    cluster.format = format;
     result(open(MemDb.builder(FakeCluster.url(cluster.nodes))));
     write().confirm();
     async.counter("c").tryAdd(1, 5);
@@ -62,16 +61,11 @@ class AnsweredIdsTest extends WithFakeNodes {
 
   @Test
   void anAddHasTheRangeBeforeItsMaximum() {
-    byte[] bytes = bodyOfAdd(8);
+    byte[] bytes = bodyOfAdd();
     assertEquals(Wire.OPTION_OPERATION | Wire.OPTION_ANSWERED, bytes[1]);
     BodyReader body = new BodyReader(bytes, 13, bytes.length);
     long sequence = body.u53();
     body.skip(8);
     assertEquals(List.of(0L, sequence - 1, 5L), List.of(body.u53(), body.u53(), body.u53()));
-  }
-
-  @Test
-  void anAddHasNoRangeInAnOlderFormat() {
-    assertEquals(Wire.OPTION_OPERATION, bodyOfAdd(7)[1]);
   }
 }

@@ -63,17 +63,6 @@ class CollectionCallsTest extends WithFakeNodes {
   }
 
   @Test
-  void aNodeWithoutCollectionsIsNamedAsTooOld() {
-    cluster = new FakeCluster(1, 1);
-    cluster.features &= ~Wire.FEATURE_COLLECTIONS;
-    result(open(MemDb.builder(FakeCluster.url(cluster.nodes))));
-    for (CompletableFuture<?> call : List.of(async.hash("h").size(), async.hash("h").set("f", "v"))) {
-      asked(1).refuse(ErrorCode.BAD_REQUEST, Outcome.NOT_APPLIED);
-      Checks.says("earlier release", failure(ErrorCode.NOT_SUPPORTED, Outcome.NOT_APPLIED, call));
-    }
-  }
-
-  @Test
   void aReplyOfTheWrongShapeEndsItsConnection() {
     connect(2);
     CompletableFuture<Long> size = async.list("jobs").size();

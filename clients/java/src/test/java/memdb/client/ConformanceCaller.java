@@ -38,7 +38,8 @@ final class ConformanceCaller {
       return "closed";
     }
     Duration timeout = Duration.ofMillis(Long.parseLong(words[5]));
-    MemDb db = MemDb.builder(words[3]).timeout(timeout).connectTimeout(Checks.PATIENCE).connect();
+    MemDb db = MemDb.builder(words[3]).repeatWrites(false).timeout(timeout)
+        .connectTimeout(Checks.PATIENCE).connect();
     CLIENTS.put(words[0], db);
     Checks.until("all nodes are connected", () -> db.statistics().connections() == Integer.parseInt(words[4]));
     return told(() -> call(db, words[1], words[2]));

@@ -188,7 +188,15 @@ class ConnectionsTest extends WithFakeNodes {
   }
 
   @Test
-  void aNodeWithoutTryAddIsNamedAsTooOld() {
+  void aClusterOfAnOlderFormatIsRefused() {
+    cluster = new FakeCluster(1, 1);
+    cluster.format = Wire.FORMAT_OLDEST - 1;
+    CompletableFuture<MemDb> opened = open(MemDb.builder(FakeCluster.url(cluster.nodes)));
+    Checks.says("has format 7", failure(ErrorCode.UNSUPPORTED_VERSION, Outcome.NOT_APPLIED, opened));
+  }
+
+  @Test
+  void aNodeWithoutAnOperationIsNamedAsTooOld() {
     connect(1);
     CompletableFuture<TryAddResult> call = async.counter("c").tryAdd(1, 5);
     asked(1).refuseSaying(ErrorCode.BAD_REQUEST, false, "this node does not know operation 0x58");

@@ -16,14 +16,12 @@ final class FakeCluster {
   volatile long id;
   volatile long founding;
   volatile boolean hasDisks = true;
-  volatile int features = Wire.FEATURES;
   final List<FakeNode> nodes = new CopyOnWriteArrayList<>();
   final BlockingQueue<FakeNode.Asked> requests = new LinkedBlockingQueue<>();
   volatile int partitions = 1;
   /** With it, all partitions prefer node 1. */
   volatile boolean hasOneOrder;
-  /** The cluster format. From 8 on, the client repeats plain writes and probes. */
-  volatile int format = 7;
+  volatile int format = Wire.FORMAT_OLDEST;
   volatile long epoch = 1;
   volatile long counter = 1000;
 

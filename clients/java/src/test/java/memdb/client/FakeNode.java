@@ -158,7 +158,7 @@ final class FakeNode {
 
   private byte[] welcome(byte[] hello) {
     byte[] scalar = new byte[32];
-    int features = cluster.features & ~(cluster.hasDisks ? Wire.FEATURE_DISKLESS : 0);
+    int features = Wire.FEATURES & ~(cluster.hasDisks ? Wire.FEATURE_DISKLESS : 0);
     byte[] welcome = new BodyWriter(148)
         .u16(Wire.VERSION).u16(number).u32(features).u64(cluster.id).u64(hasSplit ? 1 : cluster.founding).zeros(28)
         .bytes(Handshake.publicKey(scalar)).zeros(64)

@@ -35,22 +35,6 @@ class GoldenBytesTest {
   private final ProtocolDocument document = new ProtocolDocument();
 
   @Test
-  void aNodeOfAnEarlierReleaseGetsTheTimeThatIsLeft() {
-    List<Function<Expiry, Request<?>>> writes = List.of(
-        expiry -> KeyRequests.set(2, K, K, expiry),
-        expiry -> BatchRequests.setMany(2, List.of(K), List.of(K), expiry),
-        expiry -> SerialRequest.cas(K, K, K, expiry).copy(ID, true, 0));
-    for (Function<Expiry, Request<?>> write : writes) {
-      long beganMs = System.currentTimeMillis();
-      Request<?> request = write.apply(Expiry.at(beganMs + TWO_32));
-      byte[] older = request.bodyFor(Wire.FEATURES & ~Wire.FEATURE_EXPIRES_AT);
-      assertTrue(LongStream.rangeClosed(TWO_32 - (System.currentTimeMillis() - beganMs), TWO_32)
-          .anyMatch(leftMs -> Arrays.equals(older, write.apply(Expiry.after(leftMs)).body())));
-      assertArrayEquals(write.apply(Expiry.at(beganMs + TWO_32)).body(), request.bodyFor(Wire.FEATURES));
-    }
-  }
-
-  @Test
   void everyExampleForClientsHolds() {
     keys();
     batches();
@@ -63,16 +47,6 @@ class GoldenBytesTest {
     Set<String> unused = document.examplesForClients();
     unused.removeAll(document.used);
     assertEquals(Set.of("backup-read", "kill", "snapshot"), unused, "only backups and administration are left out");
-  }
-
-  @Test
-  void aNodeOfAnEarlierReleaseGetsNoRangeOfAnsweredIds() {
-    byte[] id = new byte[Wire.OPERATION_ID_BYTES];
-    for (Expiry expiry : List.of(Expiry.NEVER, Expiry.after(5), Expiry.at(5))) {
-      SerialRequest<Void> set = SerialRequest.set(bytes("key"), bytes("value"), expiry);
-      byte[] older = set.withAnswered(1, 2).copy(id, false, 0).bodyFor(Wire.FEATURES & ~Wire.FEATURE_ANSWERED);
-      assertArrayEquals(set.copy(id, false, 0).body(), older);
-    }
   }
 
   @Test

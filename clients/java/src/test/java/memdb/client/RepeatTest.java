@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.Test;
 
-/** Repeated writes and silent nodes, in a cluster of format 8. Its Lamport counter is 1000. */
+/** Repeated writes and silent nodes. The cluster's Lamport counter is 1000. */
 class RepeatTest extends WithFakeNodes {
   private static final long FIRST_BOUND = 1000 + Terms.WINDOW;
   private static final Terms FIRST = new Terms(FIRST_BOUND, 0, Terms.NONE, 0, 0);
@@ -23,7 +23,6 @@ class RepeatTest extends WithFakeNodes {
 
   private void connect(UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, 3);
-    cluster.format = 8;
     result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes)))));
     untilStatistics("all nodes are connected", statistics -> statistics.connections() == 3);
   }

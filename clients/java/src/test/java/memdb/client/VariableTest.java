@@ -35,7 +35,6 @@ class VariableTest extends WithFakeNodes {
   @Test
   void eachReadReturnsTheLastWriteBeforeIt() {
     cluster = new FakeCluster(1, 3);
-    cluster.format = 8;
     cluster.hasOneOrder = true;
     cluster.partitions = 2;
     // Only a node that refuses or breaks is left, since the fake nodes would not drop the late copy of a write.

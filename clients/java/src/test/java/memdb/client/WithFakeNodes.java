@@ -24,9 +24,10 @@ abstract class WithFakeNodes {
     connect(nodes, builder -> builder);
   }
 
+  /** The client repeats no plain write, unless the settings say so. */
   void connect(int nodes, UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, nodes);
-    Checks.result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes.subList(0, 1))))));
+    Checks.result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes.subList(0, 1))).repeatWrites(false))));
   }
 
   CompletableFuture<MemDb> open(ClientBuilder builder) {
