@@ -44,14 +44,14 @@ export function relayReply(
 ): void {
   const opcode = frameOpcode(view, start);
   const body = start + FRAME_HEADER_BYTES;
-  const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires | Flag.collection);
+  const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires | Flag.collection | Flag.serial);
   const code = errorCodeOf(view, start, end);
   const isLong = (flags & Flag.error) === 0 && end - body > REPLY_WITHOUT_VALUE_BYTES_MAX;
   // A client must learn of an applied write.
   const isApplied = isLong && !isRead(opcode) && bytes[body + STAMP_BYTES] === 1;
   const isWrongType = (flags & Flag.collection) !== 0 && target.readsSummaries !== true;
   let error = isWrongType ? WRONG_TYPE : isLong && !isApplied ? target.saturation : undefined;
-  if (code !== undefined && isRepeated && !DEFINITE_PAXOS_ERROR_CODES.has(code)) {
+  if (code !== undefined && isRepeated && (flags & Flag.serial) === 0 && !DEFINITE_PAXOS_ERROR_CODES.has(code)) {
     const decoded = decodeErrorBody(bytes, view, body, end);
     error = refusal(decoded.code, decoded.message);
   }

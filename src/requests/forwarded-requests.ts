@@ -1,8 +1,8 @@
-import { Terms } from '@memdb/protocol';
+import { type EarlierAttempts, Terms, type WireStamp } from '@memdb/protocol';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { isRead } from '../model/operation-table.js';
 import type { ArrivingReply } from './long-replies.js';
-import { type ReplyTarget, saltedHash } from './replies.js';
+import { type ReplyError, type ReplyTarget, saltedHash } from './replies.js';
 import type { ReplyContext } from './request.js';
 
 /** Most requests forwarded at once: a slot number is the low half of the correlation id. */
@@ -42,11 +42,23 @@ export class ForwardedRequest<Operation> {
   /** The rest is for `RepeatedWrites`. The window is 0 unless this node repeats the write. */
   window = 0;
   sentAtCounter = 0;
+  repeat: Repeat | undefined;
   /** Whether a later write of its connection to its key has ended. */
   isPassed = false;
   /** Whether it is not repeated, but ends with a later write, which has it among its `overwritten`. */
   isOverwritten = false;
   overwritten: Ticket<Operation>[] | undefined;
+}
+
+/** The state of a plain write that this node has repeated. */
+export interface Repeat {
+  readonly attempts: EarlierAttempts;
+  /** The earlier attempts that may still be answered. */
+  open: { readonly member: number; readonly use: number }[];
+  /** What an earlier attempt that was applied has answered. */
+  stamp: WireStamp | undefined;
+  /** Set once it makes no further attempt: the error with which it fails, unless an earlier attempt says otherwise. */
+  error: ReplyError | undefined;
 }
 
 /** Refers to a request while its slot still has that `order`. */
@@ -100,7 +112,7 @@ export class ForwardedRequests<Operation> {
     this.inFlight.remove(forwarded);
     forwarded.target = forwarded.replicas = forwarded.body = forwarded.operation = forwarded.arriving = undefined;
     forwarded.isHeld = forwarded.isRepeatedByClient = forwarded.isPassed = forwarded.isOverwritten = false;
-    forwarded.overwritten = undefined;
+    forwarded.overwritten = forwarded.repeat = undefined;
     forwarded.window = 0;
     forwarded.order = 0;
     // Not only when the slot's next request is sent: that one may be held, and this one's reply may still come.
@@ -110,7 +122,10 @@ export class ForwardedRequests<Operation> {
 
   /** The unanswered requests to a member, in their order. */
   to(member: number): ForwardedRequest<Operation>[] {
-    const sent = this.slots.filter((one) => one.target !== undefined && one.member === member && !one.isOverwritten);
+    const sent = this.slots.filter(
+      (one) =>
+        one.target !== undefined && one.member === member && !one.isOverwritten && one.repeat?.error === undefined,
+    );
     return sent.sort((a, b) => a.order - b.order);
   }
 
@@ -151,7 +166,9 @@ export class ForwardedRequests<Operation> {
       earlier = earlier.following
     ) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
-      const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;
+      // Nothing follows a repeat, which may have to begin anew.
+      const isSameRoute =
+        earlier.member === member && earlier.repeat === undefined && (earlier.operation !== undefined) === isSerial;
       if (isRead(earlier.opcode) ? awaitsReads : !(isSameRoute && (isWrite || isSerial))) return true;
     }
     return false;

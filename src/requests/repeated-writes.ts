@@ -1,6 +1,6 @@
-import { KEY_REQUEST_FIXED_BYTES, Opcode, STAMP_WINDOW_MAX } from '@memdb/protocol';
+import { EarlierAttempts, KEY_REQUEST_FIXED_BYTES, Opcode, type Outcome, STAMP_WINDOW_MAX } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
-import type { ForwardedRequest, ForwardedRequests } from './forwarded-requests.js';
+import type { ForwardedRequest, ForwardedRequests, Repeat } from './forwarded-requests.js';
 import { saltedHash } from './replies.js';
 
 /**
@@ -33,6 +33,28 @@ export class RepeatedWrites<Operation> {
   giveUp({ terms, sentAtCounter }: ForwardedRequest<Operation>): boolean {
     terms.since = Math.min(terms.since, sentAtCounter);
     return this.#lamport.jumpTo(terms.bound);
+  }
+
+  /** Notes that a write goes on without the attempt that it has given up. Its answer still counts if that `isOpen`. */
+  leave(write: ForwardedRequest<Operation>, isOpen: boolean): void {
+    write.repeat ??= { attempts: new EarlierAttempts(), open: [], stamp: undefined, error: undefined };
+    const { attempts, open } = write.repeat;
+    attempts.add(write.sentAtCounter);
+    if (isOpen) open.push({ member: write.member, use: write.use });
+    else attempts.onAnswer('unknown');
+  }
+
+  /** Notes the answer to the open attempts of a write that match. Returns whether there was one. */
+  onAnswer(
+    { repeat }: ForwardedRequest<Operation>,
+    matches: (attempt: Repeat['open'][number]) => boolean,
+    outcome: Outcome | 'applied',
+  ): boolean {
+    if (repeat === undefined) return false;
+    const { length } = repeat.open;
+    repeat.open = repeat.open.filter((attempt) => !matches(attempt));
+    for (let count = repeat.open.length; count < length; count++) repeat.attempts.onAnswer(outcome);
+    return repeat.open.length !== length;
   }
 
   /** Keeps the earlier writes of its connection to its key from being repeated, since this one has ended. Hot path. */

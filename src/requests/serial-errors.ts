@@ -49,6 +49,15 @@ export const STALE_OPERATION_ERROR: ReplyError = refusal(
   'the id of this operation is older than what the key remembers; try again with a new one',
 );
 
+/** This copy of a plain write had no effect. Its sender knows what became of the earlier ones, or else reports the outcome as unknown. */
+export const KEY_CHANGED_SINCE_FIRST_ATTEMPT: ReplyError = {
+  ...refusal(
+    'operation-forgotten',
+    'the answer to the write was lost, and another write has changed its key meanwhile',
+  ),
+  isDecided: true,
+};
+
 export const OPERATION_CANCELLED_ERROR: ReplyError = refusal(
   'aborted',
   'not applied, and it never will be: it was cancelled by resolve(), or its comparison failed',

@@ -1,6 +1,7 @@
 import {
   BOUNDED_ADD_REPLY_BYTES,
   COMMANDS_REPLY_FIXED_BYTES,
+  capabilitiesOf,
   encodeResolveReply,
   Flag,
   KEY_HOLDS_LOCK,
@@ -13,6 +14,7 @@ import {
   writeSerialAddReply,
   writeStamp,
 } from '@memdb/protocol';
+import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { COUNTER_OVERFLOW_ERROR, tooManyTimesError, windowPassedError } from '../counters/errors.js';
 import { answerCounterRead } from '../counters/read-reply.js';
 import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
@@ -21,6 +23,7 @@ import { type Replies, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from
 import {
   AHEAD_OF_EARLIER_WRITE_ERROR,
   APPLIED_BUT_RESULT_LOST_ERROR,
+  KEY_CHANGED_SINCE_FIRST_ATTEMPT,
   OPERATION_CANCELLED_ERROR,
   OPERATION_FORGOTTEN_ERROR,
   OVERTAKEN_BY_LATER_WRITE_ERROR,
@@ -33,7 +36,6 @@ import {
   ERROR_BY_STORE_ADMISSION_RESULT,
   MAX_ENTRIES_REACHED,
   PAST_STAMP_BOUND,
-  REPEAT_MAY_BE_SECOND_EFFECT,
 } from '../requests/write-errors.js';
 import type { SerialOperation } from './operation.js';
 
@@ -52,8 +54,8 @@ const ERROR_BY_RESULT_KIND = {
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
   early: AHEAD_OF_EARLIER_WRITE_ERROR,
-  'past-bound': PAST_STAMP_BOUND,
-  'second-effect': REPEAT_MAY_BE_SECOND_EFFECT,
+  'past-bound': { ...PAST_STAMP_BOUND, isDecided: true },
+  'second-effect': KEY_CHANGED_SINCE_FIRST_ATTEMPT,
 } as const;
 
 /** The member numbers of the Paxos acceptors that hold the decided state from which a reply is built. */
@@ -63,7 +65,11 @@ export interface AcceptorsWithDecidedState {
 
 /** Writes the reply for the decided result of an operation. Hot path. */
 export function writeOperationReply(
-  { replies, longReplies }: { readonly replies: Replies; readonly longReplies: LongReplies },
+  {
+    replies,
+    longReplies,
+    sets,
+  }: { readonly replies: Replies; readonly longReplies: LongReplies; readonly sets: Pick<ReplicaSets, 'format'> },
   target: ReplyTarget,
   operation: SerialOperation,
   round: AcceptorsWithDecidedState,
@@ -79,11 +85,13 @@ export function writeOperationReply(
     const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
     const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];
     // The entries of a deleted counter are removed by now.
-    const isUnknown = opcode === Opcode.counterDelete || (kind === 'past-bound' && operation.isRepeated);
+    // Below format 9 a plain write may have been seen before it came to a round.
+    const mayBeSeen = kind === 'past-bound' && operation.isRepeated && !capabilitiesOf(sets.format).writesOnce;
+    const isUnknown = opcode === Opcode.counterDelete || mayBeSeen;
     replies.error(target, opcode, correlation, isUnknown ? withOutcome(error, 'unknown') : error);
   } else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
   else if (task === 'query' || task === 'execute') writeCommandsReply(replies, longReplies, target, operation);
-  else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);
+  else if (task === 'change') replies.stamp(target, opcode, Flag.serial, correlation, counter, node);
   else if (task === 'read') writeReadReply(replies, target, operation, round);
   else writeNumberReply(replies, target, operation);
 }

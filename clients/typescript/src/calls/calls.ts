@@ -1,5 +1,5 @@
 import type { Capabilities, ScanPlace } from '@memdb/protocol';
-import { capabilitiesOf, MemDbError, Opcode, scanPosition } from '@memdb/protocol';
+import { capabilitiesOf, MemDbError, Namespace, Opcode, scanPosition } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
@@ -17,10 +17,12 @@ import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
 import { Form, INNER_KEYS, LANE, type LaneOption, type Operation } from '../request/operation.js';
-import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
+import { PING, type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
+import type { QueuedCall } from '../request/queued-call.js';
 import { isTraced, runCall, withCall } from '../request/tracing.js';
 import {
   checkedContent,
+  checkedKeyBytes,
   checkedOptions,
   checkSignal,
   encodeRequiredReplies,
@@ -138,6 +140,27 @@ export class Calls {
 
   #checkOpen(options: object | undefined): void {
     if (this.#isClosed && !(typeof options === 'object' && options !== null && BEGUN in options)) throw closedError();
+  }
+
+  /** Makes the call of `begin` once `value` is ready. The later calls on the key wait, so that it keeps its place. */
+  whenReady<Ready, Result>(
+    key: Key,
+    value: Promise<Ready>,
+    options: OperationOptions | undefined,
+    begin: (value: Ready, options: OperationOptions) => Promise<Result>,
+  ): Promise<Result> {
+    const { order } = this.#dispatcher.operations;
+    return this.runLongCall(options, async (begun) => {
+      const name = { namespace: Namespace.key, key: Uint8Array.from(checkedKeyBytes(this.prefix.stored(key))) };
+      const reservation = { ...PING, target: { kind: 'owners', name, skip: 0 }, isReservation: true } as const;
+      const place = (await this.prepared(reservation, begun)) as QueuedCall;
+      try {
+        const ready = await value;
+        return order.inPlaceOf(place, () => begin(ready, begun));
+      } finally {
+        order.end(place, 'none');
+      }
+    });
   }
 
   /** The place of a scan just after a stored key. Throws MemDbError while the client knows no topology. */
@@ -408,9 +431,31 @@ export class Calls {
     operation.resolve = this.#resolve;
     operation.reject = this.#reject;
     const problem = typeErrorOf(key) ?? typeErrorOf(value) ?? sizeErrorOf(value);
-    if (problem === undefined) this.#dispatcher.start(operation);
-    else this.#dispatcher.operations.fail(operation, problem);
+    if (problem !== undefined) this.#dispatcher.operations.fail(operation, problem);
+    else if (operation.isWrite && this.#dispatcher.takesId(operation)) this.#writeWithId(operation);
+    else this.#dispatcher.start(operation);
     return promise;
+  }
+
+  /** Makes a serial call of a plain `set` or `delete` that has not started. */
+  #writeWithId(write: Operation): void {
+    const { opcode, key, ttlMs, expiresAtMs, timeoutMs, signal, lane, call, calledKey, resolve, reject } = write;
+    const value = opcode === Opcode.set ? write.value : undefined;
+    const ask = serialKeyOperation(opcode as Opcode, key, { expected: undefined, value, ttlMs, expiresAtMs });
+    this.#statistics.operations--;
+    this.#longCalls++;
+    this.#dispatcher.operations.retire(write);
+    new SerialCall<void>(this.#serialContext, {
+      ask,
+      read: readNothing,
+      timeoutMs,
+      signal,
+      lane,
+      innerKeys: undefined,
+      isPlain: true,
+      resolve: resolve as () => void,
+      reject: call === undefined ? reject : (error): void => reject(withCall(error, call, calledKey)),
+    }).start();
   }
 
   /**

@@ -11,6 +11,15 @@ export const ABANDONED_MAX: number = SLOTS_MAX / 2;
 /** The most requests one connection may have waiting for replies. */
 export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
 
+/** Takes the reply to a request that was abandoned. */
+export interface ReplyListener {
+  /** Whether a call may still depend on that reply. */
+  readonly isAwaited: boolean;
+  /** Throws ProtocolError. */
+  onReply(bytes: Uint8Array, view: DataView, frame: number, end: number): void;
+  onLost(): void;
+}
+
 /**
  * The requests of one connection that wait for replies. A correlation id is `slot | generation << 16`. A slot is reused
  * only after its reply, so a late reply never reaches another request, and the generation exposes a duplicate reply.
@@ -24,6 +33,8 @@ export class PendingReplies {
   /** For each unanswered request, the bytes that it occupies in the connection's send window. */
   #costs: Float64Array = new Float64Array(INITIAL_SLOT_COUNT);
   #free: Uint16Array = new Uint16Array(INITIAL_SLOT_COUNT);
+  /** By correlation id. */
+  readonly #listeners: Map<number, ReplyListener> = new Map();
   #freeCount = 0;
   #used = 0;
   /** Number of requests whose callers wait for the reply. */
@@ -85,6 +96,22 @@ export class PendingReplies {
     this.abandoned++;
   }
 
+  /** Has `listener` take the reply to an abandoned request. */
+  listen(correlation: number, listener: ReplyListener): void {
+    this.#listeners.set(correlation, listener);
+  }
+
+  /** Passes the reply `bytes[frame, end)` to an abandoned request on to its listener, if it has one. */
+  onLateReply(correlation: number, bytes: Uint8Array, view: DataView, frame: number, end: number): void {
+    this.#listeners.get(correlation)?.onReply(bytes, view, frame, end);
+    this.#listeners.delete(correlation);
+  }
+
+  /** Whether any call waits for a reply. */
+  get isAwaited(): boolean {
+    return this.inFlight > 0 || [...this.#listeners.values()].some(({ isAwaited }) => isAwaited);
+  }
+
   /** By slot. */
   get operations(): readonly (Operation | undefined)[] {
     return this.#operations;
@@ -102,6 +129,8 @@ export class PendingReplies {
     this.#freeCount = 0;
     this.inFlight = 0;
     this.abandoned = 0;
+    for (const listener of this.#listeners.values()) listener.onLost();
+    this.#listeners.clear();
     for (const operation of operations) if (operation !== undefined) each(operation);
   }
 

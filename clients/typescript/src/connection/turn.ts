@@ -10,6 +10,7 @@ export class Turn {
   /** Counts the turns in which the client did something. */
   number = 0;
   #nowMs = -1;
+  #wallMs = -1;
   #isEndPlanned = false;
   readonly #unflushed: { flush(): void }[] = [];
 
@@ -21,6 +22,15 @@ export class Turn {
   /** Monotonic milliseconds, cached for the current iteration of the event loop. */
   nowMs(): number {
     return this.#nowMs < 0 ? this.readClock() : this.#nowMs;
+  }
+
+  /** The wall clock, cached like `nowMs`. Unlike that, it runs while the program is paused. */
+  wallMs(): number {
+    if (this.#wallMs < 0) {
+      this.#wallMs = this.#clock.wallMs?.() ?? 0;
+      this.#scheduleEndOfTurn();
+    }
+    return this.#wallMs;
   }
 
   /** The time at which a call begins. The program may have computed for long since its last call of this turn. */
@@ -45,7 +55,7 @@ export class Turn {
   readonly #flushAtEndOfTurn = (): void => {
     this.#isEndPlanned = false;
     this.number = (this.number + 1) & 0xffffff;
-    this.#nowMs = -1;
+    this.#nowMs = this.#wallMs = -1;
     for (const link of this.#unflushed) link.flush();
     this.#unflushed.length = 0;
   };

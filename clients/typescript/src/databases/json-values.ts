@@ -1,5 +1,14 @@
 import { MemDbError, RowKind } from '@memdb/protocol';
-import type { CasOptions, Key, QuorumGetOptions, ReadOptions, SetOptions, WriteOptions } from '../options.js';
+import type { Calls } from '../calls/calls.js';
+import type {
+  CasOptions,
+  Key,
+  OperationOptions,
+  QuorumGetOptions,
+  ReadOptions,
+  SetOptions,
+  WriteOptions,
+} from '../options.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
@@ -26,12 +35,16 @@ export interface JsonRow<Output> {
   readonly isFolder?: undefined;
 }
 
+/** See `Calls.whenReady`. */
+type WhenReady = Calls['whenReady'];
+
 /** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
   readonly #keys: KeyCalls & { readonly number: number };
   readonly #codec: JsonCodec<Output, Input>;
   readonly #updates: SharedUpdates;
   readonly #ranges: RangeSource;
+  readonly #whenReady: WhenReady;
 
   static {
     nameCalls(
@@ -48,12 +61,14 @@ export class JsonValues<Output, Input = Output> {
     keys: KeyCalls & { readonly number: number },
     updates: SharedUpdates,
     ranges: RangeSource,
+    whenReady: WhenReady,
     schema: StandardSchema<Input, Output> | undefined,
   ) {
     this.#keys = keys;
     this.#codec = new JsonCodec(schema);
     this.#updates = updates;
     this.#ranges = ranges;
+    this.#whenReady = whenReady;
   }
 
   /** Returns undefined if the key is absent. Fails with `wrong-type` if its value is not JSON, or does not match the schema. */
@@ -84,9 +99,7 @@ export class JsonValues<Output, Input = Output> {
    * would not accept its own default as JSON, as with `z.date()`, `set` and `update` fail.
    */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
-    const text = this.#codec.encode(value);
-    // Without an await the write keeps its place among the client's calls.
-    return this.#keys.set(key, typeof text === 'string' ? text : await text, options);
+    return this.#write(key, value, options, (text, given) => this.#keys.set(key, text, given));
   }
 
   /**
@@ -95,8 +108,21 @@ export class JsonValues<Output, Input = Output> {
    * @example if (!(await users.setIfAbsent('user:ada', { name: 'Ada' }))) throw new Error('the name is taken');
    */
   async setIfAbsent(key: Key, value: Input, options?: CasOptions): Promise<boolean> {
+    return this.#write(key, value, options, (text, given) => this.#keys.cas(key, undefined, text, given));
+  }
+
+  /** The write keeps its place among the client's calls, also if the schema is asynchronous. */
+  #write<Result>(
+    key: Key,
+    value: Input,
+    options: SetOptions | undefined,
+    store: (text: string, options: OperationOptions | undefined) => Promise<Result>,
+  ): Promise<Result> {
     const text = this.#codec.encode(value);
-    return this.#keys.cas(key, undefined, typeof text === 'string' ? text : await text, options);
+    if (typeof text === 'string') return store(text, options);
+    // It may fail before `whenReady` awaits it.
+    text.catch(() => {});
+    return this.#whenReady(key, text, options, store);
   }
 
   /** Deletes `key`, whatever it holds. */

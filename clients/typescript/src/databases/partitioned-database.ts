@@ -170,7 +170,13 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#updates, this.#ranges, schema);
+    return new JsonValues(
+      this,
+      this.#updates,
+      this.#ranges,
+      (key, ...call) => this.#calls.whenReady(this.#stored(key), ...call),
+      schema,
+    );
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;

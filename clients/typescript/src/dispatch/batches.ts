@@ -16,9 +16,10 @@ import { type Batch, BatchPart } from '../request/batch.js';
 import { keyLengthError } from '../request/failures.js';
 import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation } from '../request/operation.js';
+import { Kind, type QueuedCall, type ReadVersion } from '../request/queued-call.js';
 import { mayRetry } from '../request/retry.js';
 import { byteLength, readText } from '../request/text.js';
-import { isEarly } from './call-order.js';
+import { isAlone, isEarly, judgeRead } from './call-order.js';
 import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
 
@@ -33,6 +34,7 @@ const RESULT_FORM_BY_BATCH_KIND = { text: Form.text, bytes: Form.bytes, set: For
 interface KeyReply {
   readonly kind: string;
   readonly bytes?: unknown;
+  readonly stamp?: ReadVersion;
   readonly error?: MemDbError;
 }
 
@@ -74,7 +76,7 @@ export class Batches {
       batch.places[index] = place;
       const bytes = ITEM_FIXED_BYTES + length + byteLength(batch.values[index] ?? '');
       const isUsual =
-        !place.isInDoubt && !place.isSealed && place.passed === 'no' && place.line?.lastInDoubt === undefined;
+        !place.isInDoubt && !place.isSealed && place.passed === 'no' && place.queue?.lastInDoubt === undefined;
       const chosen = isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
       const link = chosen && operations.order.admit(place, chosen);
       if (link === undefined) {
@@ -122,9 +124,10 @@ export class Batches {
     const alone: number[] = [];
     let refusal: MemDbError | undefined;
     for (let at = 0; at < answers.length; at++) {
-      const { bytes: value, error } = answers[at] as KeyReply;
+      const { bytes: value, stamp, error } = answers[at] as KeyReply;
       const index = indexes[at] as number;
-      if (error?.code === 'batch-too-large' || (error === undefined && isEarly(batch.places[index]))) alone.push(index);
+      if (error?.code === 'batch-too-large' || (stamp !== undefined && isOutOfOrder(batch.places[index], stamp)))
+        alone.push(index);
       else if (error === undefined) this.#operations.succeedKey(batch, index, value);
       else if (mayRetry(operation, error)) {
         if (refusal?.outcome !== 'unknown') refusal = error;
@@ -162,9 +165,15 @@ export class Batches {
   #sendFrame(operation: Operation, batch: Batch, group: FrameKeys, link: Link): void {
     const frame = this.#operations.fork(operation, new BatchPart(batch, group.indexes));
     frame.opcode = batch.kind === 'set' ? Opcode.setMany : Opcode.getMany;
-    frame.hash = (batch.places[group.indexes[0] as number]?.line?.hash ?? 0) >>> 0;
+    frame.hash = (batch.places[group.indexes[0] as number]?.queue?.hash ?? 0) >>> 0;
     group.indexes = [];
     group.bytes = 0;
     this.#operations.sendOrQueue(frame, link);
   }
+}
+
+/** Whether a key of a batch must be read again, to keep the order of the calls. */
+function isOutOfOrder(place: QueuedCall | undefined, stamp: ReadVersion): boolean {
+  if (place?.kind !== Kind.read || isAlone(place)) return false;
+  return isEarly(place) || judgeRead(place, stamp) !== 'counts';
 }

@@ -1,7 +1,7 @@
 import type { Link } from '../connection/link.js';
 import type { Key } from '../options.js';
 import type { Operation } from '../request/operation.js';
-import { Kind, Line, Place } from '../request/place.js';
+import { KeyQueue, Kind, QueuedCall, type ReadVersion, Stage } from '../request/queued-call.js';
 import { bytesOf } from '../request/text.js';
 
 export const BUCKETS = 16384;
@@ -15,38 +15,44 @@ export function bucketOf(hash: number): number {
  * Decides when a call may leave, for first attempts and repeats alike (docs/design/client.md#the-order-of-calls).
  *
  * A node keeps the order of one connection. So a call leaves at once if it can follow the earlier calls on its key on their
- * connection, and otherwise waits here until those have ended. Keys with the same hash share a line, which only costs time.
+ * connection, and otherwise waits here until those have ended. Keys with the same hash share a queue, which only costs time.
  *
  * Invariant: **a call leaves only while every earlier call on its key is on its way or has ended, and no later one is on its
- * way.** Hot path: `bench -- client` watches it.
+ * way.** `depart` asserts it. Hot path: `bench -- client` watches it.
  */
 export class CallOrder {
-  readonly #buckets: (Line | undefined)[] = new Array(BUCKETS).fill(undefined);
+  readonly #buckets: (KeyQueue | undefined)[] = new Array(BUCKETS).fill(undefined);
   readonly #onTurn: (operation: Operation) => void;
   /** The calls whose turn may have come. */
-  readonly #due: Place[] = [];
+  readonly #due: QueuedCall[] = [];
   #calls = 0;
+  /** The place that the next call on its key takes over. */
+  #reserved: QueuedCall | undefined = undefined;
 
   /** `onTurn` gets an operation that has waited, and asks `admit` again. */
   constructor(onTurn: (operation: Operation) => void) {
     this.#onTurn = onTurn;
   }
 
-  /** Puts a call at the end of the line of a key. With `call`, it is a further key of that call. */
-  enter(kind: Kind, hash: number, call?: Place): Place {
+  /** Puts a call at the end of the queue of a key. With `call`, it is a further key of that call. */
+  enter(kind: Kind, hash: number, call?: QueuedCall): QueuedCall {
     const bucket = bucketOf(hash);
-    let line = this.#buckets[bucket];
-    while (line !== undefined && line.hash !== (hash | 0)) line = line.next;
-    if (line === undefined) {
-      line = new Line(hash | 0, this.#buckets[bucket]);
-      this.#buckets[bucket] = line;
-    } else if (call !== undefined && line.last?.call === call) return call;
-    const place = new Place(kind, call?.number ?? ++this.#calls, call);
-    place.line = line;
-    place.earlier = line.last;
-    if (line.last === undefined) line.first = place;
-    else line.last.later = place;
-    line.last = place;
+    let queue = this.#buckets[bucket];
+    while (queue !== undefined && queue.hash !== (hash | 0)) queue = queue.next;
+    if (queue === undefined) {
+      queue = new KeyQueue(hash | 0, this.#buckets[bucket]);
+      this.#buckets[bucket] = queue;
+    } else if (call !== undefined && queue.last?.call === call) return call;
+    const later = this.#reserved?.queue === queue ? this.#reserved : undefined;
+    const earlier = later === undefined ? queue.last : later.earlier;
+    const place = new QueuedCall(kind, (call ?? later)?.number ?? ++this.#calls, call);
+    place.queue = queue;
+    place.earlier = earlier;
+    place.later = later;
+    if (earlier === undefined) queue.first = place;
+    else earlier.later = place;
+    if (later === undefined) queue.last = place;
+    else later.earlier = place;
     if (call !== undefined) {
       place.sibling = call.sibling;
       call.sibling = place;
@@ -54,16 +60,26 @@ export class CallOrder {
     return place.call;
   }
 
+  /** Gives a place to the call on its key that `begin` makes at once. The caller then ends the `reserved` one. */
+  inPlaceOf<Result>(reserved: QueuedCall, begin: () => Result): Result {
+    this.#reserved = reserved;
+    try {
+      return begin();
+    } finally {
+      this.#reserved = undefined;
+    }
+  }
+
   /**
    * The connection on which a call may leave now, or undefined if it must wait. `chosen` is the one that it would take alone. One
    * that is `hurried` follows calls of any kind, at the price that those are not repeated. So does a plain `add`, which waits for
    * no dead node, but a read before it may be repeated and see it.
    */
-  admit(call: Place, chosen: Link, haste?: 'hurried' | 'add'): Link | undefined {
+  admit(call: QueuedCall, chosen: Link, haste?: 'hurried' | 'add'): Link | undefined {
     let link: Link | undefined;
     let seals = false;
-    for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
-      if ((place.line as Line).isDisturbed) return undefined;
+    for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling) {
+      if ((place.queue as KeyQueue).isDisturbed) return undefined;
       const ahead = place.earlier?.call;
       if (ahead === undefined) continue;
       // Nothing new follows a repeat.
@@ -81,109 +97,121 @@ export class CallOrder {
   }
 
   /** Notes that a call is sent or queued on `link`. `sequence` is that of a serial write's id. */
-  depart(call: Place, link: Link, sequence: number): void {
-    if (call.line === undefined || call.link !== undefined) return;
-    call.link = link;
+  depart(call: QueuedCall, link: Link, sequence: number): void {
+    if (call.stage !== Stage.inClient) return;
+    call.moveTo(Stage.onLink, link);
     call.sequence = sequence;
-    for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
-      const line = place.line as Line;
-      line.onTheirWay++;
-      if (call.kind === Kind.serial && call.number >= line.lastSerialNumber) {
-        line.lastSerialNumber = call.number;
-        line.lastSerialSequence = sequence;
+    call.hasFollowed = false;
+    for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling) {
+      const queue = place.queue as KeyQueue;
+      const { earlier, later } = place;
+      if (earlier?.call.stage === Stage.inClient || later?.call.link !== undefined)
+        throw new Error('invariant: a call leaves out of its turn');
+      call.hasFollowed ||= earlier !== undefined;
+      // That answer would be older than the one that this call gets now.
+      if (later !== undefined) later.call.answer = undefined;
+      queue.onTheirWay++;
+      if (call.kind === Kind.serial && call.number >= queue.lastSerialNumber) {
+        queue.lastSerialNumber = call.number;
+        queue.lastSerialSequence = sequence;
       }
-      this.#wake(place.later);
+      this.wake(later);
     }
   }
 
   /** Notes that a call has left its connection, and may be sent again. */
-  comeBack(call: Place): void {
+  comeBack(call: QueuedCall): void {
     if (call.link === undefined) return;
-    call.link = undefined;
-    call.isStranded = false;
-    for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
-      const line = place.line as Line;
-      const leavesGap = line.isDisturbed || call.isInDoubt || place.later?.call.link !== undefined;
-      line.isDisturbed = --line.onTheirWay !== 0 && leavesGap;
-      if (line.onTheirWay === 0) this.#wake(line.first);
+    call.moveTo(Stage.inClient);
+    for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling) {
+      const queue = place.queue as KeyQueue;
+      const leavesGap = queue.isDisturbed || call.isInDoubt || place.later?.call.link !== undefined;
+      queue.isDisturbed = --queue.onTheirWay !== 0 && leavesGap;
+      if (queue.onTheirWay === 0) this.wake(queue.first);
     }
   }
 
   /** Notes that an attempt may have been applied, although the call goes on. */
-  doubt(call: Place): void {
+  doubt(call: QueuedCall): void {
     call.isInDoubt = true;
-    const { line } = call;
-    if (line !== undefined && call.kind === Kind.write && call.number > (line.lastInDoubt?.number ?? 0))
-      line.lastInDoubt = call;
+    const { queue } = call;
+    if (queue !== undefined && call.kind === Kind.write && call.number > (queue.lastInDoubt?.number ?? 0))
+      queue.lastInDoubt = call;
   }
 
   /** The latest write to the key of this plain one that is in doubt, if it is a later one. Only that one may be repeated. */
-  successorOf(write: Place): Place | undefined {
-    for (let other = write.line?.lastInDoubt; other !== undefined && other.number > write.number; other = other.earlier)
+  successorOf(write: QueuedCall): QueuedCall | undefined {
+    for (
+      let other = write.queue?.lastInDoubt;
+      other !== undefined && other.number > write.number;
+      other = other.earlier
+    )
       if (other.isInDoubt && other.kind === Kind.write && isSameKey(other.key, write.key)) return other;
     return undefined;
   }
 
   /** The sequence of the latest serial write that has left behind this call; 0 if none has. */
-  followedUpTo(call: Place): number {
+  followedUpTo(call: QueuedCall): number {
     let sequence = 0;
-    for (let place: Place | undefined = call; place?.line !== undefined; place = place.sibling)
-      if (place.line.lastSerialNumber > call.number) sequence = Math.max(sequence, place.line.lastSerialSequence);
+    for (let place: QueuedCall | undefined = call; place?.queue !== undefined; place = place.sibling)
+      if (place.queue.lastSerialNumber > call.number) sequence = Math.max(sequence, place.queue.lastSerialSequence);
     return sequence;
   }
 
-  /** Takes a call out of its lines. `effect` says whether it has taken effect. */
-  end(call: Place, effect: 'none' | 'maybe' | 'applied'): void {
-    if (call.line === undefined) return;
-    for (let place: Place | undefined = call; place !== undefined; place = place.sibling) {
+  /** Takes a call out of its queues. `effect` says whether it has taken effect. */
+  end(call: QueuedCall, effect: 'none' | 'maybe' | 'applied'): void {
+    if (call.stage === Stage.ended) return;
+    for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling) {
       if (place.earlier !== undefined && effect !== 'none') markPassed(place, effect === 'applied');
+      if (call.kind !== Kind.read) (place.queue as KeyQueue).lastRead = undefined;
       this.#remove(place, call.link !== undefined);
     }
-    call.link = undefined;
-    this.#wake(call);
+    call.moveTo(Stage.ended);
+    this.wake(call);
   }
 
   /** Lets the later reads and adds pass a call that cannot be repeated, since its node has gone silent. */
-  strand(call: Place): void {
-    if (call.isStranded || call.line === undefined) return;
-    call.isStranded = true;
-    if (call.earlier === undefined)
-      for (let { later } = call; later !== undefined; later = later.later) this.#wake(later);
+  strand(call: QueuedCall): void {
+    if (call.stage !== Stage.onLink || call.kind === Kind.alone) return;
+    call.moveTo(Stage.stranded, call.link);
+    let { later } = call;
+    while (later?.stage === Stage.stranded) later = later.later;
+    this.wake(later);
   }
 
-  /** Takes the earlier calls out of the line of a plain add that has waited long enough, unless one is a deletion. */
-  letPass(add: Place): void {
+  /** Takes the earlier calls out of the queue of a plain add that has waited long enough, unless one is a deletion. */
+  letPass(add: QueuedCall): void {
     for (let { earlier } = add; earlier !== undefined; earlier = earlier.earlier)
       if (earlier.kind === Kind.alone) return;
     while (add.earlier !== undefined) this.end(add.earlier.call, 'none');
   }
 
-  #remove(place: Place, wasOnItsWay: boolean): void {
+  #remove(place: QueuedCall, wasOnItsWay: boolean): void {
     const { earlier, later } = place;
-    const line = place.line as Line;
-    place.line = place.earlier = place.later = undefined;
-    if (earlier === undefined) line.first = later;
+    const queue = place.queue as KeyQueue;
+    place.queue = place.earlier = place.later = undefined;
+    if (earlier === undefined) queue.first = later;
     else earlier.later = later;
-    if (later === undefined) line.last = earlier;
+    if (later === undefined) queue.last = earlier;
     else later.earlier = earlier;
-    if (line.lastInDoubt === place) line.lastInDoubt = earlier;
-    if (wasOnItsWay && --line.onTheirWay === 0) line.isDisturbed = false;
-    if (line.first === undefined) this.#drop(line);
-    else this.#wake(line.onTheirWay === 0 ? line.first : later);
+    if (queue.lastInDoubt === place) queue.lastInDoubt = earlier;
+    if (wasOnItsWay && --queue.onTheirWay === 0) queue.isDisturbed = false;
+    if (queue.first === undefined) this.#drop(queue);
+    else this.wake(queue.onTheirWay === 0 ? queue.first : later);
   }
 
-  #drop(line: Line): void {
-    const bucket = bucketOf(line.hash);
-    let before = this.#buckets[bucket] as Line;
-    if (before === line) this.#buckets[bucket] = line.next;
+  #drop(queue: KeyQueue): void {
+    const bucket = bucketOf(queue.hash);
+    let before = this.#buckets[bucket] as KeyQueue;
+    if (before === queue) this.#buckets[bucket] = queue.next;
     else {
-      while (before.next !== line) before = before.next as Line;
-      before.next = line.next;
+      while (before.next !== queue) before = before.next as KeyQueue;
+      before.next = queue.next;
     }
   }
 
-  /** The dispatcher is in the middle of an update when a line changes, so the call leaves in a microtask. */
-  #wake(place: Place | undefined): void {
+  /** The dispatcher is in the middle of an update when a queue changes, so the call leaves in a microtask. */
+  wake(place: QueuedCall | undefined): void {
     if (place?.call.waiting !== undefined && this.#due.push(place.call) === 1) void Promise.resolve().then(this.#run);
   }
 
@@ -198,45 +226,72 @@ export class CallOrder {
  * Whether a call may go behind another on its connection. A write cannot follow a read, which would see it if it were repeated. It
  * cannot follow a write of the other kind, since a repeat could not be kept from passing it.
  */
-function mayFollow(ahead: Place, call: Place): boolean {
+function mayFollow(ahead: QueuedCall, call: QueuedCall): boolean {
   return call.kind === Kind.read || (call.kind === ahead.kind && call.kind !== Kind.alone);
 }
 
-function sealEarlier(call: Place): void {
-  for (let place: Place | undefined = call; place !== undefined; place = place.sibling)
+function sealEarlier(call: QueuedCall): void {
+  for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling)
     for (let { earlier } = place; earlier !== undefined && !earlier.isSealed; earlier = earlier.earlier)
       earlier.isSealed = earlier.call.isSealed = true;
 }
 
-/** Whether a call has no earlier one in any of its lines. */
-export function isFirst(call: Place | undefined): boolean {
+/** Whether a call has no earlier one in any of its queues. */
+export function isFirst(call: QueuedCall | undefined): boolean {
   for (let place = call; place !== undefined; place = place.sibling) if (place.earlier !== undefined) return false;
   return true;
 }
 
 /** The sequence of the serial write that this one must not pass; 0 if there is none, or this one has several keys. */
-export function predecessorOf({ earlier, sibling }: Place): number {
+export function predecessorOf({ earlier, sibling }: QueuedCall): number {
   return sibling === undefined && earlier?.kind === Kind.serial ? earlier.call.sequence : 0;
 }
 
 /** Whether a later call has followed this one. */
-export function isFollowed(call: Place): boolean {
-  for (let place: Place | undefined = call; place !== undefined; place = place.sibling)
+export function isFollowed(call: QueuedCall): boolean {
+  for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling)
     if (place.later?.call.link !== undefined) return true;
   return false;
 }
 
 /** Whether the answer to a read has come before the end of an earlier write, which may yet be repeated. Hot path. */
-export function isEarly(read: Place | undefined): boolean {
+export function isEarly(read: QueuedCall | undefined): boolean {
   if (read?.isSealed === true) return false;
   for (let place = read; place?.kind === Kind.read; place = place.sibling)
-    if (place.earlier !== undefined && !(place.line?.first?.kind === Kind.read && !place.line.first.isSealed))
+    if (place.earlier !== undefined && !(place.queue?.first?.kind === Kind.read && !place.queue.first.isSealed))
       return true;
   return false;
 }
 
+/** Whether a read overlaps with no other call on its key, so that its answer counts as it is. Hot path. */
+export function isAlone({ hasFollowed, later, sibling }: QueuedCall): boolean {
+  return !hasFollowed && later === undefined && sibling === undefined;
+}
+
+/**
+ * Keeps the reads of a key in order, which a node lets overlap. An answer that comes before those of the earlier reads must `wait`. One
+ * that is older than theirs is `stale`, and the read is sent again.
+ */
+export function judgeRead(read: QueuedCall, version: ReadVersion): 'counts' | 'wait' | 'stale' {
+  if (read.stage === Stage.ended) return 'counts';
+  if (!read.isSealed && !isFirst(read)) return 'wait';
+  let place: QueuedCall | undefined;
+  for (place = read; place !== undefined && read.hasFollowed && !read.isSealed; place = place.sibling) {
+    const { counter, node } = (place.queue as KeyQueue).lastRead ?? version;
+    if (version.counter < counter || (version.counter === counter && version.node !== node)) return 'stale';
+  }
+  for (place = read; place !== undefined; place = place.sibling) (place.queue as KeyQueue).lastRead = version;
+  return 'counts';
+}
+
+/** Whether a call must wait for the answer of its node, however slow that is, since it or a call before it cannot be sent again. */
+export function isPinned(call: QueuedCall | undefined): boolean {
+  for (let place = call; place !== undefined; place = place.sibling) if (place.queue?.first?.isSealed) return true;
+  return false;
+}
+
 /** Whether a serial write is behind one that is being repeated, or that it could not name. */
-export function isAheadOfWrite(call: Place | undefined): boolean {
+export function isAheadOfWrite(call: QueuedCall | undefined): boolean {
   for (let place = call; place?.kind === Kind.serial && !place.call.isSealed; place = place.sibling)
     if (
       place.earlier?.kind === Kind.serial &&
@@ -247,14 +302,15 @@ export function isAheadOfWrite(call: Place | undefined): boolean {
   return false;
 }
 
-/** Whether a call need not wait, since it would wait for a stranded one. */
-export function passesStranded({ kind, line }: Place): boolean {
-  return (
-    line?.first?.isStranded === true && (kind === Kind.read || (kind === Kind.commuting && line.first.kind === kind))
-  );
+/** Whether a read or an add need not wait, since all calls before it are stranded. */
+export function passesStranded({ kind, earlier }: QueuedCall): boolean {
+  if (kind !== Kind.read && kind !== Kind.commuting) return false;
+  let place = earlier;
+  while (place?.stage === Stage.stranded && (kind === Kind.read || place.kind === kind)) place = place.earlier;
+  return earlier !== undefined && place === undefined;
 }
 
-function markPassed(later: Place, isApplied: boolean): void {
+function markPassed(later: QueuedCall, isApplied: boolean): void {
   const { kind, key, level } = later;
   if (kind !== Kind.write && kind !== Kind.serial) return;
   for (let place = later.earlier; place !== undefined && place.call.passed !== 'overwritten'; place = place.earlier) {

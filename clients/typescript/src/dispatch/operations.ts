@@ -1,4 +1,4 @@
-import type { MemDbError } from '@memdb/protocol';
+import { EarlierAttempts, type MemDbError } from '@memdb/protocol';
 import { Lanes } from '../connection/lanes.js';
 import type { Link } from '../connection/link.js';
 import { Turn } from '../connection/turn.js';
@@ -14,10 +14,11 @@ import {
 } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
-import { Kind, type Place } from '../request/place.js';
+import { Kind, type QueuedCall, type Repeat } from '../request/queued-call.js';
 import { isTooLateToRetry } from '../request/retry.js';
 import { withCall } from '../request/tracing.js';
 import { CallOrder, isFirst } from './call-order.js';
+import { LateReply } from './late-reply.js';
 import { inCallOrder, OperationPool } from './operation-pool.js';
 import { SharedReads } from './shared-reads.js';
 import { SignalWatch } from './signal-watch.js';
@@ -119,9 +120,9 @@ export class Operations {
     return fork;
   }
 
-  /** The place of a plain read or write of one key: `known` while that is still in its line, or else a new one. Hot path. */
-  placeOf({ isWrite, level }: Operation, key: Key, hash: number, known: Place | undefined): Place {
-    if (known?.line !== undefined) return known;
+  /** The place of a plain read or write of one key: `known` while that is still in its queue, or else a new one. Hot path. */
+  placeOf({ isWrite, level }: Operation, key: Key, hash: number, known: QueuedCall | undefined): QueuedCall {
+    if (known?.queue !== undefined) return known;
     const place = this.order.enter(isWrite ? Kind.write : Kind.read, hash);
     if (!isWrite) return place;
     this.sharedReads.noteWrite(level);
@@ -131,7 +132,7 @@ export class Operations {
   }
 
   /** Holds an operation until `CallOrder` says that its turn may have come. */
-  wait(operation: Operation, place: Place): void {
+  wait(operation: Operation, place: QueuedCall): void {
     if (this.#waiting >= this.#waitingMax && operation.attempts === 0) {
       this.fail(operation, queueFullError(this.#maxQueued));
       return;
@@ -142,25 +143,32 @@ export class Operations {
   }
 
   /** Lets a plain write end with a later one to its key, whose next attempt is then stamped above the bounds of both. */
-  endWith(write: Operation, place: Place, later: Place): void {
+  endWith(write: Operation, place: QueuedCall, later: QueuedCall): void {
     this.order.end(place, 'none');
     write.state = State.waiting;
     later.floor = Math.max(later.floor, place.floor);
-    later.since = Math.min(later.since, place.since);
+    (later.repeat as Repeat).attempts.coversOthers = true;
     later.overwritten ??= [];
     later.overwritten.push({ operation: write, number: write.number });
     for (const earlier of place.overwritten ?? []) later.overwritten.push(earlier);
     place.overwritten = undefined;
   }
 
-  /** Notes that the attempt that was last sent may have been applied. The next one of a plain write is stamped above its bound. */
-  giveUp(operation: Operation): void {
-    for (const place of placesOf(operation)) {
+  /**
+   * Notes that the last attempt of a plain write may have been applied, so that the next one is stamped above its bound. The caller
+   * gives its answer, or the loss of that, to the result.
+   */
+  giveUp(operation: Operation): LateReply {
+    const places = placesOf(operation);
+    for (const place of places) {
       this.#statistics.repeats++;
       this.order.doubt(place);
       place.floor = Math.max(place.floor, operation.terms.bound);
-      place.since = Math.min(place.since, Math.max(operation.sentAtCounter, place.line?.acknowledgedCounter ?? 0));
+      place.repeat ??= { attempts: new EarlierAttempts(), leftAtWallMs: operation.sentAtWallMs, error: undefined };
+      place.repeat.attempts.coversOthers ||= place.overwritten !== undefined;
+      place.repeat.attempts.add(Math.max(operation.sentAtCounter, place.queue?.acknowledgedCounter ?? 0));
     }
+    return new LateReply(this.order, places);
   }
 
   /** Lets later calls pass an operation that cannot be repeated, since its node has gone silent. */
@@ -278,8 +286,8 @@ export class Operations {
     batch.fail(index, error);
   }
 
-  /** Takes a call out of its line, and ends the earlier writes that end with it. Hot path. */
-  #endPlace(place: Place | undefined, error: MemDbError | undefined): void {
+  /** Takes a call out of its queue, and ends the earlier writes that end with it. Hot path. */
+  #endPlace(place: QueuedCall | undefined, error: MemDbError | undefined): void {
     if (place === undefined) return;
     this.order.end(place, error === undefined ? 'applied' : error.outcome === 'unknown' ? 'maybe' : 'none');
     if (place.overwritten === undefined) return;
@@ -378,7 +386,7 @@ function isTooLateToWrite({ hasEffect, deadlineAt, timeoutMs }: Operation, nowMs
 }
 
 /** Of a frame, those of its keys. */
-export function placesOf({ part, place }: Operation): Place[] {
+export function placesOf({ part, place }: Operation): QueuedCall[] {
   if (part !== undefined) return part.indexes.flatMap((index) => part.batch.places[index] ?? []);
   return place === undefined ? [] : [place];
 }

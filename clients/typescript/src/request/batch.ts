@@ -1,6 +1,6 @@
 import type { MemDbError } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
-import type { Place } from './place.js';
+import type { QueuedCall } from './queued-call.js';
 
 /** The result for one key of `getMany` or `setMany`: a value (undefined if the key is absent), or an error. */
 export type ManyResult<Result> =
@@ -15,7 +15,7 @@ export class Batch {
   readonly keys: readonly Key[];
   /** The values of a setMany, in the order of `keys`; empty for a getMany. */
   readonly values: readonly Value[];
-  readonly places: (Place | undefined)[];
+  readonly places: (QueuedCall | undefined)[];
   readonly #results: (ManyResult<unknown> | undefined)[];
   #missing: number;
   readonly #done: (results: ManyResult<unknown>[]) => void;

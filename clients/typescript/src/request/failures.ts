@@ -84,6 +84,12 @@ export function repeatFailedError(error: MemDbError): MemDbError {
   return new MemDbError(code, message, { outcome: 'unknown', retryable, node, isLasting, cause });
 }
 
+/** The error of a repeated write whose attempts have all turned out to have had no effect. */
+export function notAppliedError({ code, message, node, retryable, isLasting, cause }: MemDbError): MemDbError {
+  const text = `${withoutOutcome(message)}. ${NO_EFFECT_MESSAGE}`;
+  return new MemDbError(code, text, { outcome: 'not-applied', retryable, node, isLasting, cause });
+}
+
 /** The error of a call that is not sent again, since it might pass a later write. */
 export function followedError(last: MemDbError | undefined): MemDbError {
   const why = last === undefined ? 'Its node was lost' : withoutOutcome(last.message);

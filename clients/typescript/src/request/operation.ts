@@ -2,8 +2,8 @@ import { type MemDbError, Terms } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
 import type { Address } from '../ports.js';
 import type { BatchPart } from './batch.js';
-import type { Place } from './place.js';
 import type { PreparedRequest } from './prepared-request.js';
+import type { QueuedCall } from './queued-call.js';
 
 /** The kinds of result that an operation can have, which determine how its reply is decoded. */
 export const Form = {
@@ -21,7 +21,7 @@ export const Form = {
 } as const;
 export type Form = (typeof Form)[keyof typeof Form];
 
-/** The lifecycle states of an operation. One is `waiting` for earlier calls on its key. */
+/** The lifecycle states of an operation. One is `waiting` for earlier calls on its key, or for its own earlier attempts. */
 export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3, waiting: 4 } as const;
 export type State = (typeof State)[keyof typeof State];
 
@@ -99,7 +99,7 @@ export class Operation {
   hash = 0;
   innerKeys: InnerKeys | undefined = undefined;
   /** Its place in `CallOrder`. The keys of a batch have theirs in the `Batch`. */
-  place: Place | undefined = undefined;
+  place: QueuedCall | undefined = undefined;
   /**
    * Of an attempt of a serial call. Only the `main` one keeps the call's place. A `hedge` goes beside it. One that was `left` at a
    * silent node is not sent again.
@@ -111,8 +111,9 @@ export class Operation {
   window = 0;
   /** The connection that the operation was sent on or is queued for. */
   link: OperationLink | undefined = undefined;
-  /** The time and the session's counter when it was last sent, and the bytes of that request. */
+  /** The times and the session's counter when it was last sent, and the bytes of that request. */
   sentAtMs = 0;
+  sentAtWallMs = 0;
   sentAtCounter = 0;
   sentBytes = 0;
   /** The correlation id of the request that was sent. */

@@ -16,7 +16,7 @@ import {
   type SerialState,
   STORED_KEY_BYTES_MAX,
 } from '@memdb/protocol';
-import type { Place } from './place.js';
+import type { QueuedCall } from './queued-call.js';
 
 /** Which nodes can answer a request. */
 export type Target =
@@ -36,9 +36,11 @@ export type RequestBody = Uint8Array | ((out: OutgoingBuffer) => void);
 
 /** A serial call, of which a request is one attempt. The call keeps its place from attempt to attempt, and ends it. */
 export interface SerialCaller {
-  place: Place | undefined;
+  place: QueuedCall | undefined;
   /** The sequence of its id. */
   readonly sequence: number;
+  /** Whether it is a plain write, which has an id only because its key is serial. */
+  readonly isPlain: boolean;
   /** Is told whenever the request is found unanswered, which is within a quarter of its time limit from each sending. */
   onUnanswered(): void;
   /** Is told that the client avoids the node of an attempt, which stays open. */
@@ -59,6 +61,8 @@ export interface PreparedRequest<Result = unknown> {
   /** The number of cluster resets when the request was made. If set, the request fails unsent after a further reset. */
   readonly era?: number | undefined;
   readonly caller?: SerialCaller;
+  /** True if it is never sent. Its result is a place among the calls on its key, which holds the later ones back until it is ended. */
+  readonly isReservation?: boolean;
   readonly read: ReadBody<Result>;
 }
 

@@ -15,8 +15,12 @@ const LAST_ANSWER_MS = 200;
 const LAST_ANSWER_SHARE = 0.125;
 
 /** Whether it is too late for a retry at `atMs`. A write that is unanswered at its deadline would turn a clear refusal into `unknown`. */
-export function isTooLateToRetry({ hasEffect, deadlineAt, timeoutMs }: Operation, atMs: number): boolean {
-  return atMs >= deadlineAt - (hasEffect ? Math.min(LAST_ANSWER_MS, timeoutMs * LAST_ANSWER_SHARE) : 0);
+export function isTooLateToRetry(operation: Operation, atMs: number): boolean {
+  return atMs >= lastRetryAt(operation);
+}
+
+export function lastRetryAt({ hasEffect, deadlineAt, timeoutMs }: Operation): number {
+  return deadlineAt - (hasEffect ? Math.min(LAST_ANSWER_MS, timeoutMs * LAST_ANSWER_SHARE) : 0);
 }
 
 /** Whether another attempt is safe and may help. It is not safe for a write without a bound that may have been applied. */

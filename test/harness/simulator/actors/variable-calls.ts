@@ -40,8 +40,12 @@ async function lastOf(results: Promise<ManyResult<unknown>[]>): Promise<unknown>
 export const STRING_CALLS = ['get', 'get', 'getMany', 'contains', 'set', 'set', 'setMany', 'delete', 'cas'] as const;
 /** Those that an atomic database lacks. */
 export const REPLICA_CALLS = ['quorumGet', 'serial set', 'serial delete', 'change'] as const;
-type StringCall = (typeof STRING_CALLS)[number] | (typeof REPLICA_CALLS)[number];
+type StringCall = 'typed set' | (typeof STRING_CALLS)[number] | (typeof REPLICA_CALLS)[number];
 type Text = string | undefined;
+
+const ASYNC_SCHEMA = {
+  '~standard': { validate: async (value: unknown) => ({ value }) },
+} as const;
 
 export function stringVariable(db: Client | Database, key: string, calls: readonly StringCall[]): Variable<Text> {
   const serial = { consistency: 'serial' } as const;
@@ -63,6 +67,8 @@ export function stringVariable(db: Client | Database, key: string, calls: readon
         return read(name, db.contains(key), (value) => value !== undefined);
       case 'set':
         return put(db.set(key, next), next);
+      case 'typed set':
+        return put(db.json(ASYNC_SCHEMA).set(key, next), JSON.stringify(next));
       case 'serial set':
         return put(db.set(key, next, serial), next);
       case 'setMany':
@@ -101,4 +107,16 @@ export function listVariable(db: Client | Database, key: string): Variable<reado
     return write(name, list.pushLast([next]), (items) => [items.length + 1, [...items, next]]);
   };
   return { name: key, initial: [], call };
+}
+
+/** Adds have no order among themselves, so their results are not compared. */
+export function counterVariable(db: Client, name: string): Variable<bigint> {
+  const counter = db.counter(name, { consistency: 'serial' });
+  const call = (random: SimRandom): Step<bigint> => {
+    const kind = random.pick(['add', 'add', 'add', 'get', 'get', 'delete'] as const);
+    if (kind === 'get') return read(kind, counter.get(), (sum) => sum);
+    const result = kind === 'add' ? counter.add(1n).then(() => {}) : counter.delete();
+    return write(kind, result, (sum) => [undefined, kind === 'add' ? sum + 1n : 0n]);
+  };
+  return { name, initial: 0n, call };
 }

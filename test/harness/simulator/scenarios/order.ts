@@ -1,6 +1,7 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { libraryClient } from '../actors/connections.js';
 import {
+  counterVariable,
   listVariable,
   REPLICA_CALLS,
   STRING_CALLS,
@@ -14,13 +15,38 @@ import { ClientRun, resultOrError } from './client-run.js';
 import { LOSSES, loseNode } from './node-losses.js';
 
 const [INCIDENTS, CALLS] = [10, 120];
-const FAULTS = ['none', 'distances', 'narrow link', 'slow disks', 'reset', 'stop', 'move', ...LOSSES] as const;
+/** More writes than a key keeps ids of. */
+const BURST = 1100;
+/** These delay calls for much less than 2 s, and lose no node. */
+const DELAYS = ['pause', 'late requests', 'late replies'] as const;
+const FAULTS = [
+  'none',
+  'distances',
+  'narrow link',
+  'slow disks',
+  'reset',
+  'stop',
+  'move',
+  'forwarding',
+  ...DELAYS,
+  ...LOSSES,
+] as const;
 type Fault = (typeof FAULTS)[number];
+
+/** A number that the neighbour raises, and the program reads. */
+interface RisingValue {
+  readonly name: string;
+  readonly write: (at: number) => Promise<unknown>;
+  readonly read: () => Promise<number>;
+  readonly writes: Promise<unknown>[];
+  readonly reads: Promise<number | MemDbError>[];
+}
 
 /**
  * A program awaits none of its calls, which are of every kind. They meet refusals, full queues, slow links, lost nodes and moving
  * partitions. Each result must be what a variable would hold, unless the call has failed
- * (docs/reference/client.md#order-and-sessions).
+ * (docs/reference/client.md#order-and-sessions). A neighbour writes beside it, sometimes in a burst. No delay may fail a call that has
+ * the default limits.
  */
 export function simulateOrder(options: SimulateOptions): Promise<RunReport> {
   return new Run(options.seed).play(options, 'order', INCIDENTS);
@@ -29,11 +55,14 @@ export function simulateOrder(options: SimulateOptions): Promise<RunReport> {
 class Run extends ClientRun {
   readonly #cluster: SimCluster;
   readonly #db: Client;
+  readonly #neighbour: Client;
+  readonly #hasDefaultLimits: boolean;
 
   constructor(seed: number) {
     super(seed, 'order');
     const { random, world } = this;
-    const inflightMax = random.pick([4, 16, 4096]);
+    this.#hasDefaultLimits = random.chance(0.4);
+    const inflightMax = this.#hasDefaultLimits ? 4096 : random.pick([4, 16, 4096]);
     this.#cluster = new SimCluster(world, {
       nodes: random.pick([3, 3, 5]),
       hasOneOrder: true,
@@ -42,17 +71,22 @@ class Run extends ClientRun {
     });
     this.#cluster.start();
     this.#cluster.awaitReady();
-    this.#db = libraryClient(this.#cluster, world.createPorts('program', true), {
+    const limits = {
       maxInFlight: random.pick([2, 8, 4096]),
       maxQueued: random.pick([30, 100_000, 100_000]),
       timeoutMs: random.pick([200, 2000, 2000]),
+    };
+    this.#db = libraryClient(this.#cluster, world.createPorts('program', true), {
+      ...(this.#hasDefaultLimits ? { timeoutMs: 2000 } : limits),
       connectionsPerNode: random.pick([1, 1, 3]),
-      silentAfterMs: random.pick([6, 60, 60]),
+      // With the last, slow calls are hedged before their node is left.
+      silentAfterMs: random.pick([6, 60, 60, 5000]),
     });
+    this.#neighbour = libraryClient(this.#cluster, world.createPorts('neighbour', true), { timeoutMs: 5000 });
   }
 
   protected async prepare(): Promise<void> {
-    await this.settle(this.#db.ready());
+    await this.settle(Promise.all([this.#db.ready(), this.#neighbour.ready()]));
   }
 
   protected async incident(count: number): Promise<void> {
@@ -65,9 +99,20 @@ class Run extends ClientRun {
       steps: [] as Step<unknown>[],
     }));
     const [struckAt, pauses] = [random.below(CALLS / 2), random.pick([0.02, 0.3])];
+    const burstAt = random.chance(0.1) ? random.below(CALLS / 2) : -1;
+    const rising = this.#risingValues(count);
+    const others: Promise<unknown>[] = [];
+    const shared: Promise<unknown>[] = [];
     let mend = (): void => {};
     for (let at = 0; at < CALLS; at++) {
       if (at === struckAt) mend = this.#inject(fault);
+      for (let row = 0; at === burstAt && row < BURST; row++)
+        others.push(resultOrError(this.#neighbour.database(16).set(`row-${row}`, '')));
+      if (random.chance(0.2)) shared.push(resultOrError(this.#db.set(`shared-${count}`, `${at}`)));
+      if (random.chance(0.2)) others.push(resultOrError(this.#neighbour.set(`shared-${count}`, 'other')));
+      const { write, read, writes, reads } = random.pick(rising);
+      writes.push(resultOrError(write(at)));
+      for (let burst = random.below(4); burst > 0; burst--) reads.push(resultOrError(read()));
       const run = random.pick(runs);
       for (let burst = random.pick([1, 1, 4]); burst > 0; burst--) {
         const step = run.variable.call(random, `${at}.${burst}`, run.likely);
@@ -79,6 +124,16 @@ class Run extends ClientRun {
     await this.pass(random.pick([50, 150, 600]));
     mend();
     for (const { variable, steps } of runs) await this.#check(variable, steps);
+    for (const value of rising) await this.#checkReads(value);
+    await this.settle(Promise.all(others));
+    const calls = [
+      ...shared,
+      ...rising.flatMap(({ reads }) => reads),
+      ...runs.flatMap(({ steps }) => steps.map(({ result }) => result)),
+    ];
+    const failure = (await this.settle(Promise.all(calls))).find((result) => result instanceof MemDbError);
+    if (failure !== undefined && this.#hasDefaultLimits && DELAYS.some((delay) => delay === fault))
+      this.fail(`a call has failed although no node was lost: ${failure.key} ${failure}`);
     await this.pass(1500);
     this.#cluster.awaitReady();
     for (const text of this.#cluster.fatalTexts()) this.fail(text);
@@ -90,12 +145,36 @@ class Run extends ClientRun {
     return [
       stringVariable(db, `plain-${count}`, [...plain, 'quorumGet']),
       stringVariable(db, `written-${count}`, ['set', 'set', 'set', 'setMany', 'delete', 'get']),
-      stringVariable(db, `mixed-${count}`, [...STRING_CALLS, ...REPLICA_CALLS]),
+      stringVariable(db, `mixed-${count}`, [...STRING_CALLS, ...REPLICA_CALLS, 'typed set']),
       stringVariable(db, `serial-${count}`, ['cas', 'serial set', 'serial delete', 'change', 'get']),
-      stringVariable(atomic, `atomic-${count}`, STRING_CALLS),
+      stringVariable(atomic, `atomic-${count}`, [...STRING_CALLS, 'typed set']),
+      counterVariable(db, `counter-${count}`),
       listVariable(db, `list-${count}`),
       listVariable(atomic, `atomic-list-${count}`),
     ] as Variable[];
+  }
+
+  #risingValues(count: number): RisingValue[] {
+    const name = `rising-${count}`;
+    const ofKey = (number: number) => ({
+      name: `${name} in database ${number}`,
+      write: (at: number) => this.#neighbour.database(number).set(name, `${at}`),
+      read: async () => Number((await this.#db.database(number).get(name)) ?? -1),
+    });
+    const counter = {
+      name: `the counter ${name}`,
+      write: () => this.#neighbour.counter(name).add(1n, { consistency: 'serial' }),
+      read: async () => Number(await this.#db.counter(name).get()),
+    };
+    return [ofKey(0), ofKey(16), counter].map((value) => ({ ...value, writes: [], reads: [] }));
+  }
+
+  async #checkReads({ name, writes, reads }: RisingValue): Promise<void> {
+    const [written, results] = await this.settle(Promise.all([Promise.all(writes), Promise.all(reads)]));
+    if (written.some((result) => result instanceof MemDbError && result.outcome === 'unknown')) return;
+    const values = results.filter((result) => typeof result === 'number');
+    const at = values.findIndex((value, index) => value < values[index - 1]);
+    if (at !== -1) this.fail(`a read of ${name} has returned ${values[at]}, and the one before it ${values[at - 1]}`);
   }
 
   #inject(fault: Fault): () => void {
@@ -104,11 +183,21 @@ class Run extends ClientRun {
     const { names } = cluster;
     const struck = random.pick(names);
     const { number: node, reconfigurer } = cluster.node(struck);
+    const delayMs = random.between(50, 500);
     if (fault === 'distances')
       for (const name of names) world.network.link('program', name).detour(random.pick([0, 5, 30, 200]));
     else if (fault === 'narrow link') for (const name of names) world.network.link('program', name).clog(20);
     else if (fault === 'slow disks') for (const name of names) world.disk(name).behaviour.slowChance = 0.05;
-    else if (fault === 'reset') world.reset('program', struck);
+    else if (fault === 'late requests') world.network.link('program', struck).detour(delayMs);
+    else if (fault === 'late replies') world.network.link(struck, 'program').detour(delayMs);
+    else if (fault === 'pause') {
+      world.pause(struck);
+      world.at(world.nowMs + delayMs, () => world.resume(struck));
+    } else if (fault === 'forwarding') {
+      world.cut('program', struck);
+      world.reset('program', struck);
+      world.network.link(random.pick(names.filter((name) => name !== struck)), struck).detour(random.pick([0, 900]));
+    } else if (fault === 'reset') world.reset('program', struck);
     else if (fault === 'stop') cluster.shutDown(struck);
     else if (fault === 'move') reconfigurer?.submit({ kind: 'weigh', node, weight: random.pick([0.25, 1, 4]) }, false);
     else if (fault !== 'none') return loseNode(cluster, struck, fault, ['program']);
