@@ -58,13 +58,6 @@ export const TOO_MANY_JUMPS: ReplyError = refusal(
   'so many writes were repeated lately that this one must wait; memdb status says which node is unsteady',
 );
 
-export const REPEAT_MAY_BE_SECOND_EFFECT: ReplyError = {
-  code: 'operation-forgotten',
-  outcome: 'unknown',
-  message:
-    'this key has changed while the answer to the write was lost, so it may have been applied: read the key, or write with consistency "serial"',
-};
-
 export const REPLICAS_HANG: ReplyError = refusal(
   'unavailable',
   'no majority of the replicas has stored anything within limits.request_timeout; memdb status says what hangs',

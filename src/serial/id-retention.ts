@@ -67,10 +67,6 @@ export class OperationIdRetention {
     this.#operationsMax = operationsMax;
   }
 
-  get oldCounter(): number {
-    return this.#old.counter;
-  }
-
   expectRetries(nowMs: number): void {
     this.#expectsRetries = true;
     this.#retriesUntilMs = nowMs + SERIAL_RETRY_WINDOW_MS;

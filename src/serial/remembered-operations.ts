@@ -101,16 +101,13 @@ export class DeduplicationList {
   }
 
   /** The sequence up to which the key refuses every attempt of the operation's session. Hot path. */
-  forgottenOf(head: SerialHead, operation: SerialOperation): number {
-    const index = this.#summaryOf(operation);
-    const counts = index !== -1 && this.outcomeAt(index) === SerialVerdict.forgotten;
-    return counts ? Math.max(head.forgotten, this.#sequenceAt(index)) : head.forgotten;
+  forgottenOf(head: SerialHead, { sessionLow, sessionHigh }: SerialOperation): number {
+    return Math.max(head.forgotten, this.#boundOf(SerialVerdict.forgotten, sessionLow, sessionHigh));
   }
 
   /** The sequence up to which the key may have dropped ids of the operation's session. */
-  forgottenRetriesOf(head: SerialHead, operation: SerialOperation): number {
-    const index = this.#summaryOf(operation);
-    return Math.max(head.forgottenRetries, index === -1 ? 0 : this.#sequenceAt(index));
+  forgottenRetriesOf(head: SerialHead, { sessionLow, sessionHigh }: SerialOperation): number {
+    return Math.max(head.forgottenRetries, this.#boundOf(SerialVerdict.forgottenRetries, sessionLow, sessionHigh));
   }
 
   /** The counter up to which the key may have dropped the entries of versions. */
@@ -122,26 +119,28 @@ export class DeduplicationList {
   }
 
   /** Refuses from now on every attempt of the operation's session up to `sequence` that the list does not have. */
-  refuseUpTo(operation: SerialOperation, sequence: number): void {
-    const { sessionLow, sessionHigh } = operation;
-    let index = this.#summaryOf(operation);
-    if (index === -1) index = this.#appendEntry(0, sessionLow, sessionHigh, SerialVerdict.forgotten, 0, 0);
-    this.#writeSummary(index, Math.max(sequence, this.#sequenceAt(index)), this.counterAt(index), true);
+  refuseUpTo({ sessionLow, sessionHigh }: SerialOperation, sequence: number): void {
+    this.#raiseSummary(SerialVerdict.forgotten, sessionLow, sessionHigh, sequence, 0);
   }
 
-  #summaryOf({ sessionLow, sessionHigh }: SerialOperation): number {
-    for (let index = 0; index < this.count && this.#hasSummaries; index++)
-      if (this.#isSummaryAt(index) && this.#isOfSessionAt(index, sessionLow, sessionHigh)) return index;
+  #boundOf(verdict: number, low: number, high: number): number {
+    const index = this.#summaryOf(verdict, low, high);
+    return index === -1 ? 0 : this.#sequenceAt(index);
+  }
+
+  #summaryOf(verdict: number, low: number, high: number): number {
+    for (let index = this.count - 1; index >= 0 && this.#hasSummaries; index--)
+      if (this.outcomeAt(index) === verdict && this.#isOfSessionAt(index, low, high)) return index;
     return -1;
   }
 
-  #writeSummary(index: number, sequence: number, counter: number, refusesAll: boolean): void {
-    const at = index * ENTRY_BYTES;
-    const verdict = refusesAll ? SerialVerdict.forgotten : SerialVerdict.forgottenRetries;
-    writeCounter(this.#view, at, sequence);
-    writeCounter(this.#view, at + STAMP_OFFSET, counter);
-    this.#view.setUint32(at + NODE_OFFSET, verdict << 16, true);
-    if (this.replies !== undefined) this.replies[index] = '';
+  /** The summary becomes the newest entry, so that it outlives the ids that it stands for. */
+  #raiseSummary(verdict: number, low: number, high: number, sequence: number, counter: number): void {
+    const index = this.#summaryOf(verdict, low, high);
+    const bound = index === -1 ? sequence : Math.max(sequence, this.#sequenceAt(index));
+    const top = index === -1 ? counter : Math.max(counter, this.counterAt(index));
+    if (index !== -1) this.#moveEntries(index + 1, index, --this.count - index);
+    this.#appendEntry(bound, low, high, verdict, top, 0);
     this.#hasSummaries = true;
   }
 
@@ -188,35 +187,36 @@ export class DeduplicationList {
     const sessions = new Map<number, { high: number; size: number }>();
     for (let at = 0; at < among * ENTRY_BYTES; at += ENTRY_BYTES) {
       const [low, high] = [view.getInt32(at + SESSION_LOW_OFFSET, true), view.getInt32(at + SESSION_HIGH_OFFSET, true)];
+      if (high >= 0 || this.#isSummaryAt(at / ENTRY_BYTES)) continue;
       const session = sessions.get(low);
-      if (high < 0 && session === undefined) sessions.set(low, { high, size: 1 });
-      else if (session?.high === high) session.size++;
+      if (session === undefined) sessions.set(low, { high, size: 1 });
+      else if (session.high === high) session.size++;
     }
     const wanted = this.count - excess;
     for (const [low, { high, size }] of [...sessions].sort(([, one], [, other]) => other.size - one.size)) {
-      // A session keeps its newest id.
-      const length = Math.min(size - 1, this.count - wanted + 1);
-      if (length < 2) return;
+      // A session keeps its newest id, and may gain two summaries.
+      const length = Math.min(size - 1, this.count - wanted + 2);
+      if (length <= 2) return;
       this.#summarizeSession(low, high, length);
     }
   }
 
-  /** Replaces the oldest `length` entries of a session, and its summary wherever that is, by one summary. */
+  /** Drops the oldest `length` ids of a session, and raises its summaries above them. */
   #summarizeSession(low: number, high: number, length: number): void {
-    let [kept, left, summary, sequence, counter, refusesAll] = [0, length, 0, 0, 0, false];
+    let [kept, left, sequence, counter, guarded] = [0, length, 0, 0, 0];
     for (let index = 0; index < this.count; index++) {
-      const isTaken = this.#isOfSessionAt(index, low, high) && (left > 0 || this.#isSummaryAt(index));
-      if (isTaken) {
-        sequence = Math.max(sequence, this.#sequenceAt(index));
-        counter = Math.max(counter, this.counterAt(index));
-        refusesAll ||= this.#guardsFirstAttemptAt(index);
-        if (--left !== 0) continue;
-        summary = kept;
+      if (left === 0 || this.#isSummaryAt(index) || !this.#isOfSessionAt(index, low, high)) {
+        this.#moveEntries(index, kept++, 1);
+        continue;
       }
-      this.#moveEntries(index, kept++, 1);
+      left--;
+      sequence = Math.max(sequence, this.#sequenceAt(index));
+      counter = Math.max(counter, this.counterAt(index));
+      if (this.#guardsFirstAttemptAt(index)) guarded = Math.max(guarded, this.#sequenceAt(index));
     }
     this.count = kept;
-    this.#writeSummary(summary, sequence, counter, refusesAll);
+    this.#raiseSummary(SerialVerdict.forgottenRetries, low, high, sequence, counter);
+    if (guarded !== 0) this.#raiseSummary(SerialVerdict.forgotten, low, high, guarded, 0);
   }
 
   setReply(index: number, reply: string): void {

@@ -21,3 +21,41 @@ for (const then of [undefined, 'delete', { set: 'next' }] as const)
       },
       PATIENT,
     ));
+
+test('a write whose answer was lost is exact after a burst of another client that exceeds what a key keeps', (t) =>
+  withClient(
+    { hasUsualFuel: true },
+    async (db, cluster) => {
+      const other = await clientOn(cluster, 'other', PATIENT);
+      const [mine, theirs] = [db.database(16), other.database(16)];
+      await mine.set('first', '');
+      cutOff(cluster, 'client', true);
+      const pushes = Promise.all(['a', 'b'].map((element) => mine.list('list').pushLast(element)));
+      await pass(cluster, 20);
+      await Promise.all(Array.from({ length: 1200 }, (_, at) => theirs.set(`${at}`, '')));
+      for (const name of cluster.names) cluster.world.reset('client', name);
+      cluster.world.heal();
+      t.deepEqual(await pushes, [1, 2]);
+      t.is(await mine.list('list').size(), 2);
+      await other.close();
+    },
+    { ...PATIENT, silentAfterMs: 10_000 },
+  ));
+
+test('a burst of adds of which half are refused is exact when its node pauses', (t) =>
+  withClient(
+    {},
+    async (db, cluster) => {
+      const { world } = cluster;
+      const limiter = db.counter('visitors');
+      const calls = Array.from({ length: 2400 }, () => limiter.tryAdd(1n, { max: 1200n }));
+      await calls[1200];
+      for (const [at, name] of cluster.names.entries()) {
+        world.at(world.nowMs + 250 * at, () => world.pause(name));
+        world.at(world.nowMs + 250 * at + 240, () => world.resume(name));
+      }
+      t.is((await Promise.all(calls)).filter(({ added }) => added).length, 1200);
+      t.not(db.stats.repeats, 0);
+    },
+    PATIENT,
+  ));

@@ -81,7 +81,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     why: 'The answer to a read counts although the write before it is still to be repeated.',
     workload: 'order',
     file: `${CLIENT}/dispatch/dispatcher.js`,
-    find: 'isEarly(operation.place)',
+    find: 'isEarly(place)',
     replace: 'false',
   },
   {
