@@ -33,7 +33,7 @@ export async function keepTable(db: Client, file: string, { prefix, signal, onSa
   for await (const events of watch.batches()) {
     for (const { kind, key, value, expiresAt } of events) {
       if (kind === 'put') rows.set(key, { value, expiresAt: expiresAt?.toISOString() });
-      if (kind === 'delete') rows.delete(key);
+      if (kind === 'delete' || kind === 'collection') rows.delete(key);
       // Every key that exists is told again. The file keeps the old rows until all have come.
       if (kind === 'gap') rows.clear();
       if (kind === 'gap' || kind === 'synced') isListing = kind === 'gap';

@@ -13,7 +13,7 @@ import {
 /** One event of a watch (change feed), with the token from which the watch can be resumed after this event. */
 export type WatchNews =
   /** A key changed. In a `delete` event, `expiresAtMs` is when the value expired, or 0 if it was explicitly deleted. */
-  | (WatchedVersion & { readonly kind: 'put' | 'delete'; readonly token: string })
+  | (WatchedVersion & { readonly kind: 'put' | 'delete' | 'collection'; readonly token: string })
   | { readonly kind: 'gap' | 'synced'; readonly token: string };
 
 /** The resume token that makes a watch list all existing keys before it reports changes. */
@@ -37,7 +37,7 @@ const EXPIRY_ENTRY_BYTES = 64;
 const EXPIRY_SCAN_INTERVAL_MS = 200;
 const NO_BYTES = new Uint8Array(0);
 
-type ReportedVersion = WireStamp & { readonly hasValue: boolean };
+type ReportedVersion = WireStamp & { readonly hasValue: boolean; readonly isString: boolean };
 
 /**
  * The client's side of a watch, without I/O: it builds requests and turns replies into events. Nodes keep no state
@@ -54,7 +54,7 @@ export class WatchState {
   #reported: Map<string, ReportedVersion> = new Map();
   #reportedBefore: Map<string, ReportedVersion> = new Map();
   /**
-   * Expiry time by key. Expiring writes no log record, so the watch itself must request each key again when it expires.
+   * Expiry time by key. The nodes take seconds to find an expired value, so the watch itself requests each key again when it expires.
    */
   readonly #expiries: Map<string, number> = new Map();
   #expiriesBytes = 0;
@@ -65,7 +65,7 @@ export class WatchState {
 
   /**
    * Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. A
-   * written collection is a `put` with `reportsCollections`, and otherwise a `delete`.
+   * written collection is a `put` with `reportsCollections`, and otherwise a `collection`.
    */
   constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START_TOKEN, reportsCollections = false) {
     const given = typeof from === 'string' ? from.trim() || FROM_START_TOKEN : '';
@@ -90,6 +90,11 @@ export class WatchState {
       : Buffer.from(this.#token).toString('base64url');
   }
 
+  /** Makes a watch from `now` that has had no reply begin with a gap, since that moment has passed. */
+  beginWithGap(): void {
+    this.#isFromNow = false;
+  }
+
   /** Builds the next long-poll request, which the node may hold for up to `waitMsMax` milliseconds. */
   request(waitMsMax: number = LONG_POLL_MS_MAX): WatchRequest {
     const waitMs = Math.max(0, Math.floor(Math.min(waitMsMax, LONG_POLL_MS_MAX, this.#nextExpiryScanMs - this.#nowMs)));
@@ -112,12 +117,7 @@ export class WatchState {
     this.#nowMs = reply.nowMs;
     if (this.#reported.size >= DEDUPLICATED_KEYS_MIN)
       [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
-    for (const sent of reply.versions) {
-      const isHidden = sent.collection !== undefined && !this.#reportsCollections;
-      const version = isHidden ? { ...sent, collection: undefined, expiresAtMs: 0 } : sent;
-      const event = this.#eventOf(version, before);
-      if (event !== undefined) news.push(event);
-    }
+    for (const version of reply.versions) this.#report(version, before, news);
     if (isSynced) news.push({ kind: 'synced', token: before });
     // The new token covers the whole reply, so only the last event gets it.
     const last = news.pop();
@@ -126,24 +126,35 @@ export class WatchState {
     return news;
   }
 
-  /**
-   * Turns a key's version into a put or delete event; undefined if this version or a newer one was already reported.
-   */
-  #eventOf({ key, value, collection, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
+  /** Adds the event of a key's version to `news`, unless this version or a newer one was already reported. */
+  #report({ key, value, collection, stamp, expiresAtMs }: WatchedVersion, token: string, news: WatchNews[]): void {
     const hasValue = value !== undefined || collection !== undefined;
-    const kind = hasValue ? 'put' : 'delete';
+    const kind = collection !== undefined && !this.#reportsCollections ? 'collection' : hasValue ? 'put' : 'delete';
     const name = byteText(key);
     const expiryMs = this.#recordExpiry(name, expiresAtMs);
     // Counters have no stamps.
-    if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
+    if (this.#namespace === Namespace.counter) {
+      news.push({ kind, key, value, stamp, expiresAtMs, token });
+      return;
+    }
     const last = this.#reported.get(name) ?? this.#reportedBefore.get(name);
     // At equal stamps the deletion is newer: it is an eviction or an expiry.
     const order =
       last && (compareStamps(stamp.counter, stamp.node, last.counter, last.node) || +last.hasValue - +hasValue);
-    if (order !== undefined && order <= 0) return undefined;
-    this.#reported.set(name, { counter: stamp.counter, node: stamp.node, hasValue });
+    if (order !== undefined && order <= 0) return;
+    this.#reported.set(name, { counter: stamp.counter, node: stamp.node, hasValue, isString: value !== undefined });
+    // The string was deleted before the collection was made. A program that ignores collections must learn that.
+    if (kind === 'collection' && last?.isString === true)
+      news.push({
+        kind: 'delete',
+        key,
+        value,
+        stamp: { counter: last.counter, node: last.node },
+        expiresAtMs: 0,
+        token,
+      });
     const endMs = hasValue ? expiresAtMs : expiryMs <= this.#nowMs ? expiryMs : 0;
-    return { kind, key, value, collection, stamp, expiresAtMs: endMs, token };
+    news.push({ kind, key, value, collection, stamp, expiresAtMs: endMs, token });
   }
 
   /** Records a key's expiry and returns its previous one; 0 for none. */

@@ -153,7 +153,7 @@ test('over gRPC a collection fails Get, and a Watch reports it as a put only if 
     return undefined;
   };
   t.like(await firstChange(true), { kind: WatchResponse_Kind.PUT, collection: 'set' });
-  t.like(await firstChange(false), { kind: WatchResponse_Kind.DELETE, collection: '' });
+  t.like(await firstChange(false), { kind: WatchResponse_Kind.COLLECTION, collection: 'set' });
 });
 
 test('gRPC reflection is also served as v1alpha', async (t) => {

@@ -57,3 +57,16 @@ test('only watched values get a tombstone when they expire, and a purge waits fo
       [1, 1, 1],
     );
   }));
+
+test('a collection is not called deleted, and a value that it has replaced leaves the copy', (t) =>
+  withClient({ nodes: 1 }, async (db, cluster) => {
+    await db.set('flag:testers', 'nobody');
+    const watch = flagsOf(db);
+    while ((await watch.next()).value?.kind !== 'synced');
+    await db.delete('flag:testers');
+    await db.setOf('flag:testers').add(['ada']);
+    await db.setOf('flag:regions').add(['eu']);
+    const { kinds } = follow(watch);
+    await pass(cluster, 100);
+    t.deepEqual(kinds, ['delete flag:testers', 'collection flag:testers', 'collection flag:regions']);
+  }));

@@ -69,7 +69,7 @@ test('a watch lists the existing keys with its prefix, then reports each plain o
   t.like(event, { keyBytes: Uint8Array.of(99, 47, 255), bytes: Uint8Array.of(254), stamp, expiresAt });
 });
 
-test('a written collection is a put with its type for a watch that asks for collections, and otherwise a delete', async (t) => {
+test('a written collection is a put with its type for a watch that asks for collections, and otherwise of its own kind', async (t) => {
   const { db, settle, pass } = running(21, { nodes: 5 });
   const run = (command: string) =>
     settle(db.relayCommands(command.split(' ')[1], [command.split(' ').map(textBytes)], true));
@@ -80,7 +80,7 @@ test('a written collection is a put with its type for a watch that asks for coll
     [await next(), await next(), await next()],
     [{ kind: 'gap' }, { kind: 'put', collection: 'hash' }, { kind: 'synced' }],
   );
-  t.deepEqual(said(await settle(untilSynced(plain))), ['gap', 'delete hash', 'synced']);
+  t.deepEqual(said(await settle(untilSynced(plain))), ['gap', 'collection hash', 'synced']);
   for (const [command, kind, collection] of [
     ['SADD set a', 'put', 'set'],
     ['ZADD zset 1 a', 'put', 'zset'],
@@ -93,7 +93,9 @@ test('a written collection is a put with its type for a watch that asks for coll
     const [event, key] = [await next(), command.split(' ')[1]];
     const { stamp, expiresAt } = await settle(db.explain(key));
     t.like(event, { kind, key, collection, value: undefined, stamp, expiresAt }, command);
-    t.like(await settle(take(plain, 1)), [{ kind: 'delete', key, collection: undefined, stamp, expiresAt: undefined }]);
+    t.like(await settle(take(plain, 1)), [
+      { kind: collection === undefined ? kind : 'collection', key, collection, stamp, expiresAt },
+    ]);
   }
   await pass(5000);
   const expired = await next();

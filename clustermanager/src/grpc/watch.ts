@@ -10,7 +10,13 @@ import { WatchResponse_Kind as Kind, type WatchRequest, type WatchResponseSchema
 
 type Response = MessageInitShape<typeof WatchResponseSchema>;
 
-const KINDS = { put: Kind.PUT, delete: Kind.DELETE, gap: Kind.GAP, synced: Kind.SYNCED } as const;
+const KINDS = {
+  put: Kind.PUT,
+  delete: Kind.DELETE,
+  collection: Kind.COLLECTION,
+  gap: Kind.GAP,
+  synced: Kind.SYNCED,
+} as const;
 
 /** Implements the gRPC `Watch` stream. Each event is a separate message, since gRPC clients refuse long messages. */
 export async function* watchCall(

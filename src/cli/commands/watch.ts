@@ -24,7 +24,10 @@ export function registerWatch(program: Command, context: CliContext): void {
     .option('--prefix <text>', 'only keys that begin so')
     .option('--from <token>', 'resume after the event with this token; "now" skips the existing keys')
     .option('--counters', 'counters in the place of keys')
-    .option('--collections', 'with --json: a written collection is a put with its type, and not a delete');
+    .option(
+      '--collections',
+      'with --json: a written collection is a put with its type, and not of the kind collection',
+    );
   addDataOptions(addPlaceOptions(command), { timeout: 'none' }).action(async (options: WatchOptions) => {
     const { report, io } = context;
     if (options.counters && options.database !== undefined)
@@ -68,7 +71,7 @@ function formatWatchEvent({ kind, keyBytes, bytes, collection, expiresAt }: Watc
   const shown = [keyBytes, bytes].flatMap((part) =>
     part === undefined ? [] : showValue(part, Number.POSITIVE_INFINITY),
   );
-  const end = expiresAt === undefined ? [] : [kind === 'put' ? 'expires' : 'expired', expiresAt.toISOString()];
+  const end = expiresAt === undefined ? [] : [kind === 'delete' ? 'expired' : 'expires', expiresAt.toISOString()];
   const database = bytes === undefined && keyBytes !== undefined ? atomicDatabaseOfRoot(keyBytes) : undefined;
   if (database !== undefined) return [kind, `(atomic database ${database})`, ...end].join(' ');
   return [kind, ...shown, ...(collection === undefined ? [] : [`(${collection})`]), ...end].join(' ');

@@ -25,10 +25,12 @@ export interface CollectionEvent extends Omit<PutEvent, 'value' | 'bytes' | 'col
   readonly bytes: undefined;
 }
 
-/**
- * Watch event: a key was deleted or has expired or, without the option `collections`, holds a collection. `expiresAt`
- * is set if the watch saw its value expire.
- */
+/** Watch event, without the option `collections`: a key holds a collection that was written, and so has no value. */
+export interface CollectionNotice extends Omit<CollectionEvent, 'kind'> {
+  readonly kind: 'collection';
+}
+
+/** Watch event: a key was deleted or has expired. `expiresAt` is set if the watch saw its value expire. */
 export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
   readonly kind: 'delete';
   readonly value: undefined;
@@ -45,15 +47,17 @@ export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind'
   readonly token: string;
 }
 
-export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
+export type WatchEvent = PutEvent | DeleteEvent | CollectionNotice | MarkEvent;
 
 export function toWatchEvent(news: WatchNews): WatchEvent | CollectionEvent {
   if (!('key' in news)) return news;
   const { key: keyBytes, value: bytes, collection, stamp, expiresAtMs, token } = news;
   const key = textOf(keyBytes);
   const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
-  if (collection !== undefined)
-    return { kind: 'put', key, keyBytes, value: undefined, bytes: undefined, collection, stamp, expiresAt, token };
+  if (collection !== undefined) {
+    const kind = news.kind === 'put' ? 'put' : 'collection';
+    return { kind, key, keyBytes, value: undefined, bytes: undefined, collection, stamp, expiresAt, token };
+  }
   if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
   return { kind: 'put', key, keyBytes, value: textOf(bytes), bytes, stamp, expiresAt, token };
 }

@@ -24,7 +24,7 @@ const query = strictObjectSchema({
   collections: z
     .enum(['true', 'false'])
     .optional()
-    .describe('a written collection is a put with its type, not a delete'),
+    .describe('a written collection is a put with its type, not an event collection'),
   token: z.string().optional().describe('the bearer token, for an EventSource, which sends no headers'),
 });
 
@@ -38,7 +38,8 @@ const watchRoute = route({
   request: { query },
   responses: {
     200: {
-      description: 'events put, delete, gap and synced; the data of each is JSON, and its id the token to go on from',
+      description:
+        'events put, delete, collection, gap and synced; the data of each is JSON, and its id the token to go on from',
       content: { 'text/event-stream': { schema: { type: 'string' } } },
     },
     ...failures,

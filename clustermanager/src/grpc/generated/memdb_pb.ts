@@ -4,28 +4,24 @@
 // @generated from file memdb.proto (package memdb.v1, syntax proto3)
 /* eslint-disable */
 
-import type { Message, UnknownEnum } from '@bufbuild/protobuf';
-import type { GenEnum, GenFile, GenMessage, GenService } from '@bufbuild/protobuf/codegenv2';
-import { enumDesc, fileDesc, messageDesc, serviceDesc } from '@bufbuild/protobuf/codegenv2';
-import type { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
-import { file_google_protobuf_duration, file_google_protobuf_timestamp } from '@bufbuild/protobuf/wkt';
+import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
+import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
+import type { Duration, Timestamp } from "@bufbuild/protobuf/wkt";
+import { file_google_protobuf_duration, file_google_protobuf_timestamp } from "@bufbuild/protobuf/wkt";
+import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**
  * Describes the file memdb.proto.
  */
-export const file_memdb: GenFile =
-  /*@__PURE__*/
-  fileDesc(
-    'CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJqCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgDIAEoCCKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiVwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgCIAEoCCJyCg9TZXRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZS5SZXN1bHQaLAoGUmVzdWx0EiIKB2ZhaWx1cmUYASABKAsyES5tZW1kYi52MS5GYWlsdXJlIlIKCkFkZFJlcXVlc3QSCwoDa2V5GAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCUIJCgdfYW1vdW50IhoKC0FkZFJlc3BvbnNlEgsKA3N1bRgBIAEoEiItCgtTY2FuUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIiwKDFNjYW5SZXNwb25zZRIMCgRrZXlzGAEgAygMEg4KBmN1cnNvchgCIAEoCSKQAQoMUmFuZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBINCgVzdGFydBgCIAEoDBILCgNlbmQYAyABKAwSDwoHcmV2ZXJzZRgEIAEoCBINCgVsaW1pdBgFIAEoDRIOCgZjdXJzb3IYBiABKAkSEQoJZGVsaW1pdGVyGAcgASgMEhEKCWtleXNfb25seRgIIAEoCCJcCghSYW5nZVJvdxILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARISCgpjb2xsZWN0aW9uGAMgASgJEhEKCWlzX2ZvbGRlchgEIAEoCEIICgZfdmFsdWUiQQoNUmFuZ2VSZXNwb25zZRIgCgRyb3dzGAEgAygLMhIubWVtZGIudjEuUmFuZ2VSb3cSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCK5AgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkibQoES2luZBIUChBLSU5EX1VOU1BFQ0lGSUVEEAASDAoIS0lORF9QVVQQARIPCgtLSU5EX0RFTEVURRACEgwKCEtJTkRfR0FQEAMSDwoLS0lORF9TWU5DRUQQBBIRCg1LSU5EX1BST0dSRVNTEAUiTAoHRmFpbHVyZRIMCgRjb2RlGAEgASgJEiIKB291dGNvbWUYAiABKA4yES5tZW1kYi52MS5PdXRjb21lEg8KB21lc3NhZ2UYAyABKAkiTQoQUXVvcnVtR2V0UmVxdWVzdBILCgNrZXkYASABKAwSEQoHcmVwbGllcxgCIAEoDUgAEg0KA2FsbBgDIAEoCEgAQgoKCHJlcXVpcmVkIsYCChFRdW9ydW1HZXRSZXNwb25zZRISCgV2YWx1ZRgBIAEoDEgAiAEBEh4KBXN0YW1wGAIgASgLMg8ubWVtZGIudjEuU3RhbXASLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGYWdyZWVkGAQgASgIEjcKCXJlc3BvbnNlcxgFIAMoCzIkLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlLlJlc3BvbnNlGnoKCFJlc3BvbnNlEgwKBG5vZGUYASABKA0SEgoFdmFsdWUYAiABKAxIAIgBARIeCgVzdGFtcBgDIAEoCzIPLm1lbWRiLnYxLlN0YW1wEiIKB2ZhaWx1cmUYBCABKAsyES5tZW1kYi52MS5GYWlsdXJlQggKBl92YWx1ZUIICgZfdmFsdWUiTQoRR2V0Q291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5IiMKEkdldENvdW50ZXJSZXNwb25zZRINCgV2YWx1ZRgBIAEoEiLgAQoTQWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEioKC2NvbnNpc3RlbmN5GAMgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50IjAKFEFkZFRvQ291bnRlclJlc3BvbnNlEhAKA3N1bRgBIAEoEkgAiAEBQgYKBF9zdW0i0QEKFlRyeUFkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIQCgNtYXgYAyABKBJIAYgBARImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnRCBgoEX21heCJrChdUcnlBZGRUb0NvdW50ZXJSZXNwb25zZRINCgVhZGRlZBgBIAEoCBIRCglyZW1haW5pbmcYAiABKAQSLgoLcmV0cnlfYWZ0ZXIYAyABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24iJAoURGVsZXRlQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDCIXChVEZWxldGVDb3VudGVyUmVzcG9uc2UqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMtUHCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USRAoJUXVvcnVtR2V0EhoubWVtZGIudjEuUXVvcnVtR2V0UmVxdWVzdBobLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlEkcKCkdldENvdW50ZXISGy5tZW1kYi52MS5HZXRDb3VudGVyUmVxdWVzdBocLm1lbWRiLnYxLkdldENvdW50ZXJSZXNwb25zZRJNCgxBZGRUb0NvdW50ZXISHS5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXF1ZXN0Gh4ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVzcG9uc2USVgoPVHJ5QWRkVG9Db3VudGVyEiAubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBohLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlc3BvbnNlElAKDURlbGV0ZUNvdW50ZXISHi5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVxdWVzdBofLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXNwb25zZRI1CgRTY2FuEhUubWVtZGIudjEuU2NhblJlcXVlc3QaFi5tZW1kYi52MS5TY2FuUmVzcG9uc2USOAoFUmFuZ2USFi5tZW1kYi52MS5SYW5nZVJlcXVlc3QaFy5tZW1kYi52MS5SYW5nZVJlc3BvbnNlEjoKBVdhdGNoEhYubWVtZGIudjEuV2F0Y2hSZXF1ZXN0GhcubWVtZGIudjEuV2F0Y2hSZXNwb25zZTABYgZwcm90bzM',
-    [file_google_protobuf_duration, file_google_protobuf_timestamp],
-  );
+export const file_memdb: GenFile = /*@__PURE__*/
+  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJqCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgDIAEoCCKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiVwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgCIAEoCCJyCg9TZXRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZS5SZXN1bHQaLAoGUmVzdWx0EiIKB2ZhaWx1cmUYASABKAsyES5tZW1kYi52MS5GYWlsdXJlIlIKCkFkZFJlcXVlc3QSCwoDa2V5GAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCUIJCgdfYW1vdW50IhoKC0FkZFJlc3BvbnNlEgsKA3N1bRgBIAEoEiItCgtTY2FuUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIiwKDFNjYW5SZXNwb25zZRIMCgRrZXlzGAEgAygMEg4KBmN1cnNvchgCIAEoCSKQAQoMUmFuZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBINCgVzdGFydBgCIAEoDBILCgNlbmQYAyABKAwSDwoHcmV2ZXJzZRgEIAEoCBINCgVsaW1pdBgFIAEoDRIOCgZjdXJzb3IYBiABKAkSEQoJZGVsaW1pdGVyGAcgASgMEhEKCWtleXNfb25seRgIIAEoCCJcCghSYW5nZVJvdxILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARISCgpjb2xsZWN0aW9uGAMgASgJEhEKCWlzX2ZvbGRlchgEIAEoCEIICgZfdmFsdWUiQQoNUmFuZ2VSZXNwb25zZRIgCgRyb3dzGAEgAygLMhIubWVtZGIudjEuUmFuZ2VSb3cSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCLPAgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkiggEKBEtpbmQSFAoQS0lORF9VTlNQRUNJRklFRBAAEgwKCEtJTkRfUFVUEAESDwoLS0lORF9ERUxFVEUQAhIMCghLSU5EX0dBUBADEg8KC0tJTkRfU1lOQ0VEEAQSEQoNS0lORF9QUk9HUkVTUxAFEhMKD0tJTkRfQ09MTEVDVElPThAGIkwKB0ZhaWx1cmUSDAoEY29kZRgBIAEoCRIiCgdvdXRjb21lGAIgASgOMhEubWVtZGIudjEuT3V0Y29tZRIPCgdtZXNzYWdlGAMgASgJIk0KEFF1b3J1bUdldFJlcXVlc3QSCwoDa2V5GAEgASgMEhEKB3JlcGxpZXMYAiABKA1IABINCgNhbGwYAyABKAhIAEIKCghyZXF1aXJlZCLGAgoRUXVvcnVtR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBmFncmVlZBgEIAEoCBI3CglyZXNwb25zZXMYBSADKAsyJC5tZW1kYi52MS5RdW9ydW1HZXRSZXNwb25zZS5SZXNwb25zZRp6CghSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKBXZhbHVlGAIgASgMSACIAQESHgoFc3RhbXAYAyABKAsyDy5tZW1kYi52MS5TdGFtcBIiCgdmYWlsdXJlGAQgASgLMhEubWVtZGIudjEuRmFpbHVyZUIICgZfdmFsdWVCCAoGX3ZhbHVlIk0KEUdldENvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIjChJHZXRDb3VudGVyUmVzcG9uc2USDQoFdmFsdWUYASABKBIi4AEKE0FkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIqCgtjb25zaXN0ZW5jeRgDIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5EiYKA3R0bBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCg9pZGVtcG90ZW5jeV9rZXkYBiABKAlCCQoHX2Ftb3VudCIwChRBZGRUb0NvdW50ZXJSZXNwb25zZRIQCgNzdW0YASABKBJIAIgBAUIGCgRfc3VtItEBChZUcnlBZGRUb0NvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESEAoDbWF4GAMgASgSSAGIAQESJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50QgYKBF9tYXgiawoXVHJ5QWRkVG9Db3VudGVyUmVzcG9uc2USDQoFYWRkZWQYASABKAgSEQoJcmVtYWluaW5nGAIgASgEEi4KC3JldHJ5X2FmdGVyGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiQKFERlbGV0ZUNvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwiFwoVRGVsZXRlQ291bnRlclJlc3BvbnNlKoQBCgtDb25zaXN0ZW5jeRIbChdDT05TSVNURU5DWV9VTlNQRUNJRklFRBAAEhMKD0NPTlNJU1RFTkNZX09ORRABEhYKEkNPTlNJU1RFTkNZX1FVT1JVTRACEhMKD0NPTlNJU1RFTkNZX0FMTBADEhYKEkNPTlNJU1RFTkNZX1NFUklBTBAEKlAKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhcKE09VVENPTUVfTk9UX0FQUExJRUQQARITCg9PVVRDT01FX1VOS05PV04QAjLVBwoIS2V5VmFsdWUSMgoDR2V0EhQubWVtZGIudjEuR2V0UmVxdWVzdBoVLm1lbWRiLnYxLkdldFJlc3BvbnNlEjIKA1NldBIULm1lbWRiLnYxLlNldFJlcXVlc3QaFS5tZW1kYi52MS5TZXRSZXNwb25zZRI7CgZEZWxldGUSFy5tZW1kYi52MS5EZWxldGVSZXF1ZXN0GhgubWVtZGIudjEuRGVsZXRlUmVzcG9uc2USOwoGQ2hhbmdlEhcubWVtZGIudjEuQ2hhbmdlUmVxdWVzdBoYLm1lbWRiLnYxLkNoYW5nZVJlc3BvbnNlEj4KB0dldE1hbnkSGC5tZW1kYi52MS5HZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLkdldE1hbnlSZXNwb25zZRI+CgdTZXRNYW55EhgubWVtZGIudjEuU2V0TWFueVJlcXVlc3QaGS5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2USMgoDQWRkEhQubWVtZGIudjEuQWRkUmVxdWVzdBoVLm1lbWRiLnYxLkFkZFJlc3BvbnNlEkQKCVF1b3J1bUdldBIaLm1lbWRiLnYxLlF1b3J1bUdldFJlcXVlc3QaGy5tZW1kYi52MS5RdW9ydW1HZXRSZXNwb25zZRJHCgpHZXRDb3VudGVyEhsubWVtZGIudjEuR2V0Q291bnRlclJlcXVlc3QaHC5tZW1kYi52MS5HZXRDb3VudGVyUmVzcG9uc2USTQoMQWRkVG9Db3VudGVyEh0ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVxdWVzdBoeLm1lbWRiLnYxLkFkZFRvQ291bnRlclJlc3BvbnNlElYKD1RyeUFkZFRvQ291bnRlchIgLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlcXVlc3QaIS5tZW1kYi52MS5UcnlBZGRUb0NvdW50ZXJSZXNwb25zZRJQCg1EZWxldGVDb3VudGVyEh4ubWVtZGIudjEuRGVsZXRlQ291bnRlclJlcXVlc3QaHy5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVzcG9uc2USNQoEU2NhbhIVLm1lbWRiLnYxLlNjYW5SZXF1ZXN0GhYubWVtZGIudjEuU2NhblJlc3BvbnNlEjgKBVJhbmdlEhYubWVtZGIudjEuUmFuZ2VSZXF1ZXN0GhcubWVtZGIudjEuUmFuZ2VSZXNwb25zZRI6CgVXYXRjaBIWLm1lbWRiLnYxLldhdGNoUmVxdWVzdBoXLm1lbWRiLnYxLldhdGNoUmVzcG9uc2UwAWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Names one version of a key. The stamps of a key only grow.
  *
  * @generated from message memdb.v1.Stamp
  */
-export type Stamp = Message<'memdb.v1.Stamp'> & {
+export type Stamp = Message<"memdb.v1.Stamp"> & {
   /**
    * @generated from field: uint64 counter = 1;
    */
@@ -41,12 +37,13 @@ export type Stamp = Message<'memdb.v1.Stamp'> & {
  * Describes the message memdb.v1.Stamp.
  * Use `create(StampSchema)` to create a new message.
  */
-export const StampSchema: GenMessage<Stamp> = /*@__PURE__*/ messageDesc(file_memdb, 0);
+export const StampSchema: GenMessage<Stamp> = /*@__PURE__*/
+  messageDesc(file_memdb, 0);
 
 /**
  * @generated from message memdb.v1.GetRequest
  */
-export type GetRequest = Message<'memdb.v1.GetRequest'> & {
+export type GetRequest = Message<"memdb.v1.GetRequest"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -62,12 +59,13 @@ export type GetRequest = Message<'memdb.v1.GetRequest'> & {
  * Describes the message memdb.v1.GetRequest.
  * Use `create(GetRequestSchema)` to create a new message.
  */
-export const GetRequestSchema: GenMessage<GetRequest> = /*@__PURE__*/ messageDesc(file_memdb, 1);
+export const GetRequestSchema: GenMessage<GetRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 1);
 
 /**
  * @generated from message memdb.v1.GetResponse
  */
-export type GetResponse = Message<'memdb.v1.GetResponse'> & {
+export type GetResponse = Message<"memdb.v1.GetResponse"> & {
   /**
    * Absent when the key has no value.
    *
@@ -92,12 +90,13 @@ export type GetResponse = Message<'memdb.v1.GetResponse'> & {
  * Describes the message memdb.v1.GetResponse.
  * Use `create(GetResponseSchema)` to create a new message.
  */
-export const GetResponseSchema: GenMessage<GetResponse> = /*@__PURE__*/ messageDesc(file_memdb, 2);
+export const GetResponseSchema: GenMessage<GetResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 2);
 
 /**
  * @generated from message memdb.v1.SetRequest
  */
-export type SetRequest = Message<'memdb.v1.SetRequest'> & {
+export type SetRequest = Message<"memdb.v1.SetRequest"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -132,23 +131,26 @@ export type SetRequest = Message<'memdb.v1.SetRequest'> & {
  * Describes the message memdb.v1.SetRequest.
  * Use `create(SetRequestSchema)` to create a new message.
  */
-export const SetRequestSchema: GenMessage<SetRequest> = /*@__PURE__*/ messageDesc(file_memdb, 3);
+export const SetRequestSchema: GenMessage<SetRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 3);
 
 /**
  * @generated from message memdb.v1.SetResponse
  */
-export type SetResponse = Message<'memdb.v1.SetResponse'> & {};
+export type SetResponse = Message<"memdb.v1.SetResponse"> & {
+};
 
 /**
  * Describes the message memdb.v1.SetResponse.
  * Use `create(SetResponseSchema)` to create a new message.
  */
-export const SetResponseSchema: GenMessage<SetResponse> = /*@__PURE__*/ messageDesc(file_memdb, 4);
+export const SetResponseSchema: GenMessage<SetResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 4);
 
 /**
  * @generated from message memdb.v1.DeleteRequest
  */
-export type DeleteRequest = Message<'memdb.v1.DeleteRequest'> & {
+export type DeleteRequest = Message<"memdb.v1.DeleteRequest"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -164,23 +166,26 @@ export type DeleteRequest = Message<'memdb.v1.DeleteRequest'> & {
  * Describes the message memdb.v1.DeleteRequest.
  * Use `create(DeleteRequestSchema)` to create a new message.
  */
-export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/ messageDesc(file_memdb, 5);
+export const DeleteRequestSchema: GenMessage<DeleteRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 5);
 
 /**
  * @generated from message memdb.v1.DeleteResponse
  */
-export type DeleteResponse = Message<'memdb.v1.DeleteResponse'> & {};
+export type DeleteResponse = Message<"memdb.v1.DeleteResponse"> & {
+};
 
 /**
  * Describes the message memdb.v1.DeleteResponse.
  * Use `create(DeleteResponseSchema)` to create a new message.
  */
-export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/ messageDesc(file_memdb, 6);
+export const DeleteResponseSchema: GenMessage<DeleteResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 6);
 
 /**
  * @generated from message memdb.v1.ChangeRequest
  */
-export type ChangeRequest = Message<'memdb.v1.ChangeRequest'> & {
+export type ChangeRequest = Message<"memdb.v1.ChangeRequest"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -191,112 +196,100 @@ export type ChangeRequest = Message<'memdb.v1.ChangeRequest'> & {
    *
    * @generated from oneof memdb.v1.ChangeRequest.condition
    */
-  condition:
-    | {
-        /**
-         * true: only if the key has a value; false: only if it has none.
-         *
-         * @generated from field: bool if_present = 2;
-         */
-        value: boolean;
-        case: 'ifPresent';
-      }
-    | {
-        /**
-         * @generated from field: bytes if_value = 3;
-         */
-        value: Uint8Array;
-        case: 'ifValue';
-      }
-    | {
-        /**
-         * @generated from field: bytes if_not_value = 4;
-         */
-        value: Uint8Array;
-        case: 'ifNotValue';
-      }
-    | {
-        /**
-         * @generated from field: memdb.v1.Stamp if_stamp = 5;
-         */
-        value: Stamp;
-        case: 'ifStamp';
-      }
-    | { case: undefined; value?: undefined };
+  condition: {
+    /**
+     * true: only if the key has a value; false: only if it has none.
+     *
+     * @generated from field: bool if_present = 2;
+     */
+    value: boolean;
+    case: "ifPresent";
+  } | {
+    /**
+     * @generated from field: bytes if_value = 3;
+     */
+    value: Uint8Array;
+    case: "ifValue";
+  } | {
+    /**
+     * @generated from field: bytes if_not_value = 4;
+     */
+    value: Uint8Array;
+    case: "ifNotValue";
+  } | {
+    /**
+     * @generated from field: memdb.v1.Stamp if_stamp = 5;
+     */
+    value: Stamp;
+    case: "ifStamp";
+  } | { case: undefined; value?: undefined };
 
   /**
    * What becomes of the value. It stays, when absent.
    *
    * @generated from oneof memdb.v1.ChangeRequest.effect
    */
-  effect:
-    | {
-        /**
-         * @generated from field: bytes set = 6;
-         */
-        value: Uint8Array;
-        case: 'set';
-      }
-    | {
-        /**
-         * @generated from field: bytes append = 7;
-         */
-        value: Uint8Array;
-        case: 'append';
-      }
-    | {
-        /**
-         * true: it goes; false: it stays.
-         *
-         * @generated from field: bool delete = 8;
-         */
-        value: boolean;
-        case: 'delete';
-      }
-    | { case: undefined; value?: undefined };
+  effect: {
+    /**
+     * @generated from field: bytes set = 6;
+     */
+    value: Uint8Array;
+    case: "set";
+  } | {
+    /**
+     * @generated from field: bytes append = 7;
+     */
+    value: Uint8Array;
+    case: "append";
+  } | {
+    /**
+     * true: it goes; false: it stays.
+     *
+     * @generated from field: bool delete = 8;
+     */
+    value: boolean;
+    case: "delete";
+  } | { case: undefined; value?: undefined };
 
   /**
    * When the value is over. When absent: never for a value that is set, else as before.
    *
    * @generated from oneof memdb.v1.ChangeRequest.expiry
    */
-  expiry:
-    | {
-        /**
-         * @generated from field: google.protobuf.Duration ttl = 9;
-         */
-        value: Duration;
-        case: 'ttl';
-      }
-    | {
-        /**
-         * @generated from field: google.protobuf.Timestamp expires_at = 10;
-         */
-        value: Timestamp;
-        case: 'expiresAt';
-      }
-    | {
-        /**
-         * true: as before; false: never.
-         *
-         * @generated from field: bool keep_expiry = 11;
-         */
-        value: boolean;
-        case: 'keepExpiry';
-      }
-    | { case: undefined; value?: undefined };
+  expiry: {
+    /**
+     * @generated from field: google.protobuf.Duration ttl = 9;
+     */
+    value: Duration;
+    case: "ttl";
+  } | {
+    /**
+     * @generated from field: google.protobuf.Timestamp expires_at = 10;
+     */
+    value: Timestamp;
+    case: "expiresAt";
+  } | {
+    /**
+     * true: as before; false: never.
+     *
+     * @generated from field: bool keep_expiry = 11;
+     */
+    value: boolean;
+    case: "keepExpiry";
+  } | { case: undefined; value?: undefined };
 };
 
 /**
  * Describes the message memdb.v1.ChangeRequest.
  * Use `create(ChangeRequestSchema)` to create a new message.
  */
-export const ChangeRequestSchema: GenMessage<ChangeRequest> = /*@__PURE__*/ messageDesc(file_memdb, 7);
+export const ChangeRequestSchema: GenMessage<ChangeRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 7);
 
 /**
  * @generated from message memdb.v1.ChangeResponse
  */
-export type ChangeResponse = Message<'memdb.v1.ChangeResponse'> & {
+export type ChangeResponse = Message<"memdb.v1.ChangeResponse"> & {
   /**
    * Whether the condition held, and the change was made.
    *
@@ -323,12 +316,13 @@ export type ChangeResponse = Message<'memdb.v1.ChangeResponse'> & {
  * Describes the message memdb.v1.ChangeResponse.
  * Use `create(ChangeResponseSchema)` to create a new message.
  */
-export const ChangeResponseSchema: GenMessage<ChangeResponse> = /*@__PURE__*/ messageDesc(file_memdb, 8);
+export const ChangeResponseSchema: GenMessage<ChangeResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 8);
 
 /**
  * @generated from message memdb.v1.GetManyRequest
  */
-export type GetManyRequest = Message<'memdb.v1.GetManyRequest'> & {
+export type GetManyRequest = Message<"memdb.v1.GetManyRequest"> & {
   /**
    * @generated from field: repeated bytes keys = 1;
    */
@@ -351,12 +345,13 @@ export type GetManyRequest = Message<'memdb.v1.GetManyRequest'> & {
  * Describes the message memdb.v1.GetManyRequest.
  * Use `create(GetManyRequestSchema)` to create a new message.
  */
-export const GetManyRequestSchema: GenMessage<GetManyRequest> = /*@__PURE__*/ messageDesc(file_memdb, 9);
+export const GetManyRequestSchema: GenMessage<GetManyRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 9);
 
 /**
  * @generated from message memdb.v1.GetManyResponse
  */
-export type GetManyResponse = Message<'memdb.v1.GetManyResponse'> & {
+export type GetManyResponse = Message<"memdb.v1.GetManyResponse"> & {
   /**
    * One for each key, in their order.
    *
@@ -369,45 +364,42 @@ export type GetManyResponse = Message<'memdb.v1.GetManyResponse'> & {
  * Describes the message memdb.v1.GetManyResponse.
  * Use `create(GetManyResponseSchema)` to create a new message.
  */
-export const GetManyResponseSchema: GenMessage<GetManyResponse> = /*@__PURE__*/ messageDesc(file_memdb, 10);
+export const GetManyResponseSchema: GenMessage<GetManyResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 10);
 
 /**
  * @generated from message memdb.v1.GetManyResponse.Result
  */
-export type GetManyResponse_Result = Message<'memdb.v1.GetManyResponse.Result'> & {
+export type GetManyResponse_Result = Message<"memdb.v1.GetManyResponse.Result"> & {
   /**
    * @generated from oneof memdb.v1.GetManyResponse.Result.result
    */
-  result:
-    | {
-        /**
-         * @generated from field: memdb.v1.GetResponse found = 1;
-         */
-        value: GetResponse;
-        case: 'found';
-      }
-    | {
-        /**
-         * @generated from field: memdb.v1.Failure failure = 2;
-         */
-        value: Failure;
-        case: 'failure';
-      }
-    | { case: undefined; value?: undefined };
+  result: {
+    /**
+     * @generated from field: memdb.v1.GetResponse found = 1;
+     */
+    value: GetResponse;
+    case: "found";
+  } | {
+    /**
+     * @generated from field: memdb.v1.Failure failure = 2;
+     */
+    value: Failure;
+    case: "failure";
+  } | { case: undefined; value?: undefined };
 };
 
 /**
  * Describes the message memdb.v1.GetManyResponse.Result.
  * Use `create(GetManyResponse_ResultSchema)` to create a new message.
  */
-export const GetManyResponse_ResultSchema: GenMessage<GetManyResponse_Result> =
-  /*@__PURE__*/
+export const GetManyResponse_ResultSchema: GenMessage<GetManyResponse_Result> = /*@__PURE__*/
   messageDesc(file_memdb, 10, 0);
 
 /**
  * @generated from message memdb.v1.SetManyRequest
  */
-export type SetManyRequest = Message<'memdb.v1.SetManyRequest'> & {
+export type SetManyRequest = Message<"memdb.v1.SetManyRequest"> & {
   /**
    * @generated from field: repeated memdb.v1.SetRequest entries = 1;
    */
@@ -425,12 +417,13 @@ export type SetManyRequest = Message<'memdb.v1.SetManyRequest'> & {
  * Describes the message memdb.v1.SetManyRequest.
  * Use `create(SetManyRequestSchema)` to create a new message.
  */
-export const SetManyRequestSchema: GenMessage<SetManyRequest> = /*@__PURE__*/ messageDesc(file_memdb, 11);
+export const SetManyRequestSchema: GenMessage<SetManyRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 11);
 
 /**
  * @generated from message memdb.v1.SetManyResponse
  */
-export type SetManyResponse = Message<'memdb.v1.SetManyResponse'> & {
+export type SetManyResponse = Message<"memdb.v1.SetManyResponse"> & {
   /**
    * One for each entry, in their order.
    *
@@ -443,12 +436,13 @@ export type SetManyResponse = Message<'memdb.v1.SetManyResponse'> & {
  * Describes the message memdb.v1.SetManyResponse.
  * Use `create(SetManyResponseSchema)` to create a new message.
  */
-export const SetManyResponseSchema: GenMessage<SetManyResponse> = /*@__PURE__*/ messageDesc(file_memdb, 12);
+export const SetManyResponseSchema: GenMessage<SetManyResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 12);
 
 /**
  * @generated from message memdb.v1.SetManyResponse.Result
  */
-export type SetManyResponse_Result = Message<'memdb.v1.SetManyResponse.Result'> & {
+export type SetManyResponse_Result = Message<"memdb.v1.SetManyResponse.Result"> & {
   /**
    * Absent when the value is stored.
    *
@@ -461,14 +455,13 @@ export type SetManyResponse_Result = Message<'memdb.v1.SetManyResponse.Result'> 
  * Describes the message memdb.v1.SetManyResponse.Result.
  * Use `create(SetManyResponse_ResultSchema)` to create a new message.
  */
-export const SetManyResponse_ResultSchema: GenMessage<SetManyResponse_Result> =
-  /*@__PURE__*/
+export const SetManyResponse_ResultSchema: GenMessage<SetManyResponse_Result> = /*@__PURE__*/
   messageDesc(file_memdb, 12, 0);
 
 /**
  * @generated from message memdb.v1.AddRequest
  */
-export type AddRequest = Message<'memdb.v1.AddRequest'> & {
+export type AddRequest = Message<"memdb.v1.AddRequest"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -493,12 +486,13 @@ export type AddRequest = Message<'memdb.v1.AddRequest'> & {
  * Describes the message memdb.v1.AddRequest.
  * Use `create(AddRequestSchema)` to create a new message.
  */
-export const AddRequestSchema: GenMessage<AddRequest> = /*@__PURE__*/ messageDesc(file_memdb, 13);
+export const AddRequestSchema: GenMessage<AddRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 13);
 
 /**
  * @generated from message memdb.v1.AddResponse
  */
-export type AddResponse = Message<'memdb.v1.AddResponse'> & {
+export type AddResponse = Message<"memdb.v1.AddResponse"> & {
   /**
    * @generated from field: sint64 sum = 1;
    */
@@ -509,12 +503,13 @@ export type AddResponse = Message<'memdb.v1.AddResponse'> & {
  * Describes the message memdb.v1.AddResponse.
  * Use `create(AddResponseSchema)` to create a new message.
  */
-export const AddResponseSchema: GenMessage<AddResponse> = /*@__PURE__*/ messageDesc(file_memdb, 14);
+export const AddResponseSchema: GenMessage<AddResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 14);
 
 /**
  * @generated from message memdb.v1.ScanRequest
  */
-export type ScanRequest = Message<'memdb.v1.ScanRequest'> & {
+export type ScanRequest = Message<"memdb.v1.ScanRequest"> & {
   /**
    * Only keys that begin so.
    *
@@ -534,12 +529,13 @@ export type ScanRequest = Message<'memdb.v1.ScanRequest'> & {
  * Describes the message memdb.v1.ScanRequest.
  * Use `create(ScanRequestSchema)` to create a new message.
  */
-export const ScanRequestSchema: GenMessage<ScanRequest> = /*@__PURE__*/ messageDesc(file_memdb, 15);
+export const ScanRequestSchema: GenMessage<ScanRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 15);
 
 /**
  * @generated from message memdb.v1.ScanResponse
  */
-export type ScanResponse = Message<'memdb.v1.ScanResponse'> & {
+export type ScanResponse = Message<"memdb.v1.ScanResponse"> & {
   /**
    * @generated from field: repeated bytes keys = 1;
    */
@@ -557,12 +553,13 @@ export type ScanResponse = Message<'memdb.v1.ScanResponse'> & {
  * Describes the message memdb.v1.ScanResponse.
  * Use `create(ScanResponseSchema)` to create a new message.
  */
-export const ScanResponseSchema: GenMessage<ScanResponse> = /*@__PURE__*/ messageDesc(file_memdb, 16);
+export const ScanResponseSchema: GenMessage<ScanResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 16);
 
 /**
  * @generated from message memdb.v1.RangeRequest
  */
-export type RangeRequest = Message<'memdb.v1.RangeRequest'> & {
+export type RangeRequest = Message<"memdb.v1.RangeRequest"> & {
   /**
    * Only keys that begin so.
    *
@@ -624,12 +621,13 @@ export type RangeRequest = Message<'memdb.v1.RangeRequest'> & {
  * Describes the message memdb.v1.RangeRequest.
  * Use `create(RangeRequestSchema)` to create a new message.
  */
-export const RangeRequestSchema: GenMessage<RangeRequest> = /*@__PURE__*/ messageDesc(file_memdb, 17);
+export const RangeRequestSchema: GenMessage<RangeRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 17);
 
 /**
  * @generated from message memdb.v1.RangeRow
  */
-export type RangeRow = Message<'memdb.v1.RangeRow'> & {
+export type RangeRow = Message<"memdb.v1.RangeRow"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -659,12 +657,13 @@ export type RangeRow = Message<'memdb.v1.RangeRow'> & {
  * Describes the message memdb.v1.RangeRow.
  * Use `create(RangeRowSchema)` to create a new message.
  */
-export const RangeRowSchema: GenMessage<RangeRow> = /*@__PURE__*/ messageDesc(file_memdb, 18);
+export const RangeRowSchema: GenMessage<RangeRow> = /*@__PURE__*/
+  messageDesc(file_memdb, 18);
 
 /**
  * @generated from message memdb.v1.RangeResponse
  */
-export type RangeResponse = Message<'memdb.v1.RangeResponse'> & {
+export type RangeResponse = Message<"memdb.v1.RangeResponse"> & {
   /**
    * Fewer than the limit if they are large or take long.
    *
@@ -684,12 +683,13 @@ export type RangeResponse = Message<'memdb.v1.RangeResponse'> & {
  * Describes the message memdb.v1.RangeResponse.
  * Use `create(RangeResponseSchema)` to create a new message.
  */
-export const RangeResponseSchema: GenMessage<RangeResponse> = /*@__PURE__*/ messageDesc(file_memdb, 19);
+export const RangeResponseSchema: GenMessage<RangeResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 19);
 
 /**
  * @generated from message memdb.v1.WatchRequest
  */
-export type WatchRequest = Message<'memdb.v1.WatchRequest'> & {
+export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
   /**
    * Only keys that begin so.
    *
@@ -712,7 +712,7 @@ export type WatchRequest = Message<'memdb.v1.WatchRequest'> & {
   counters: boolean;
 
   /**
-   * A written hash, set, sorted set, list or stream is a put with its type. Otherwise it is a delete.
+   * A written hash, set, sorted set, list or stream is a put with its type. Otherwise its kind is KIND_COLLECTION.
    *
    * @generated from field: bool collections = 4;
    */
@@ -723,12 +723,13 @@ export type WatchRequest = Message<'memdb.v1.WatchRequest'> & {
  * Describes the message memdb.v1.WatchRequest.
  * Use `create(WatchRequestSchema)` to create a new message.
  */
-export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/ messageDesc(file_memdb, 20);
+export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 20);
 
 /**
  * @generated from message memdb.v1.WatchResponse
  */
-export type WatchResponse = Message<'memdb.v1.WatchResponse'> & {
+export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
   /**
    * @generated from field: memdb.v1.WatchResponse.Kind kind = 1;
    */
@@ -762,7 +763,7 @@ export type WatchResponse = Message<'memdb.v1.WatchResponse'> & {
   token: string;
 
   /**
-   * Of a put that has no value: "hash", "set", "zset", "list", "stream" or "database". Only if the request has collections.
+   * Of a key that holds a collection: "hash", "set", "zset", "list", "stream" or "database".
    *
    * @generated from field: string collection = 7;
    */
@@ -773,7 +774,8 @@ export type WatchResponse = Message<'memdb.v1.WatchResponse'> & {
  * Describes the message memdb.v1.WatchResponse.
  * Use `create(WatchResponseSchema)` to create a new message.
  */
-export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/ messageDesc(file_memdb, 21);
+export const WatchResponseSchema: GenMessage<WatchResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 21);
 
 /**
  * @generated from enum memdb.v1.WatchResponse.Kind
@@ -818,6 +820,13 @@ export const WatchResponse_Kind = {
    * @generated from enum value: KIND_PROGRESS = 5;
    */
   PROGRESS: 5,
+
+  /**
+   * The key holds a collection now, and so has no value.
+   *
+   * @generated from enum value: KIND_COLLECTION = 6;
+   */
+  COLLECTION: 6,
 } as const;
 
 /**
@@ -828,12 +837,13 @@ export type WatchResponse_Kind = (typeof WatchResponse_Kind)[keyof typeof WatchR
 /**
  * Describes the enum memdb.v1.WatchResponse.Kind.
  */
-export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__*/ enumDesc(file_memdb, 21, 0);
+export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__*/
+  enumDesc(file_memdb, 21, 0);
 
 /**
  * @generated from message memdb.v1.Failure
  */
-export type Failure = Message<'memdb.v1.Failure'> & {
+export type Failure = Message<"memdb.v1.Failure"> & {
   /**
    * As in "value-too-large"; protocol/PROTOCOL.md#error-codes and docs/reference/manager.md list them.
    *
@@ -858,12 +868,13 @@ export type Failure = Message<'memdb.v1.Failure'> & {
  * Describes the message memdb.v1.Failure.
  * Use `create(FailureSchema)` to create a new message.
  */
-export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/ messageDesc(file_memdb, 22);
+export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
+  messageDesc(file_memdb, 22);
 
 /**
  * @generated from message memdb.v1.QuorumGetRequest
  */
-export type QuorumGetRequest = Message<'memdb.v1.QuorumGetRequest'> & {
+export type QuorumGetRequest = Message<"memdb.v1.QuorumGetRequest"> & {
   /**
    * @generated from field: bytes key = 1;
    */
@@ -874,34 +885,32 @@ export type QuorumGetRequest = Message<'memdb.v1.QuorumGetRequest'> & {
    *
    * @generated from oneof memdb.v1.QuorumGetRequest.required
    */
-  required:
-    | {
-        /**
-         * @generated from field: uint32 replies = 2;
-         */
-        value: number;
-        case: 'replies';
-      }
-    | {
-        /**
-         * @generated from field: bool all = 3;
-         */
-        value: boolean;
-        case: 'all';
-      }
-    | { case: undefined; value?: undefined };
+  required: {
+    /**
+     * @generated from field: uint32 replies = 2;
+     */
+    value: number;
+    case: "replies";
+  } | {
+    /**
+     * @generated from field: bool all = 3;
+     */
+    value: boolean;
+    case: "all";
+  } | { case: undefined; value?: undefined };
 };
 
 /**
  * Describes the message memdb.v1.QuorumGetRequest.
  * Use `create(QuorumGetRequestSchema)` to create a new message.
  */
-export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/ messageDesc(file_memdb, 23);
+export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 23);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse
  */
-export type QuorumGetResponse = Message<'memdb.v1.QuorumGetResponse'> & {
+export type QuorumGetResponse = Message<"memdb.v1.QuorumGetResponse"> & {
   /**
    * The newest version. Absent when the key has no value.
    *
@@ -936,12 +945,13 @@ export type QuorumGetResponse = Message<'memdb.v1.QuorumGetResponse'> & {
  * Describes the message memdb.v1.QuorumGetResponse.
  * Use `create(QuorumGetResponseSchema)` to create a new message.
  */
-export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/ messageDesc(file_memdb, 24);
+export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 24);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse.Response
  */
-export type QuorumGetResponse_Response = Message<'memdb.v1.QuorumGetResponse.Response'> & {
+export type QuorumGetResponse_Response = Message<"memdb.v1.QuorumGetResponse.Response"> & {
   /**
    * @generated from field: uint32 node = 1;
    */
@@ -969,14 +979,13 @@ export type QuorumGetResponse_Response = Message<'memdb.v1.QuorumGetResponse.Res
  * Describes the message memdb.v1.QuorumGetResponse.Response.
  * Use `create(QuorumGetResponse_ResponseSchema)` to create a new message.
  */
-export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> =
-  /*@__PURE__*/
+export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> = /*@__PURE__*/
   messageDesc(file_memdb, 24, 0);
 
 /**
  * @generated from message memdb.v1.GetCounterRequest
  */
-export type GetCounterRequest = Message<'memdb.v1.GetCounterRequest'> & {
+export type GetCounterRequest = Message<"memdb.v1.GetCounterRequest"> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -992,12 +1001,13 @@ export type GetCounterRequest = Message<'memdb.v1.GetCounterRequest'> & {
  * Describes the message memdb.v1.GetCounterRequest.
  * Use `create(GetCounterRequestSchema)` to create a new message.
  */
-export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/ messageDesc(file_memdb, 25);
+export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 25);
 
 /**
  * @generated from message memdb.v1.GetCounterResponse
  */
-export type GetCounterResponse = Message<'memdb.v1.GetCounterResponse'> & {
+export type GetCounterResponse = Message<"memdb.v1.GetCounterResponse"> & {
   /**
    * @generated from field: sint64 value = 1;
    */
@@ -1008,12 +1018,13 @@ export type GetCounterResponse = Message<'memdb.v1.GetCounterResponse'> & {
  * Describes the message memdb.v1.GetCounterResponse.
  * Use `create(GetCounterResponseSchema)` to create a new message.
  */
-export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/ messageDesc(file_memdb, 26);
+export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 26);
 
 /**
  * @generated from message memdb.v1.AddToCounterRequest
  */
-export type AddToCounterRequest = Message<'memdb.v1.AddToCounterRequest'> & {
+export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -1055,12 +1066,13 @@ export type AddToCounterRequest = Message<'memdb.v1.AddToCounterRequest'> & {
  * Describes the message memdb.v1.AddToCounterRequest.
  * Use `create(AddToCounterRequestSchema)` to create a new message.
  */
-export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/ messageDesc(file_memdb, 27);
+export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 27);
 
 /**
  * @generated from message memdb.v1.AddToCounterResponse
  */
-export type AddToCounterResponse = Message<'memdb.v1.AddToCounterResponse'> & {
+export type AddToCounterResponse = Message<"memdb.v1.AddToCounterResponse"> & {
   /**
    * The counter's value after the add. Absent at consistency one.
    *
@@ -1073,12 +1085,13 @@ export type AddToCounterResponse = Message<'memdb.v1.AddToCounterResponse'> & {
  * Describes the message memdb.v1.AddToCounterResponse.
  * Use `create(AddToCounterResponseSchema)` to create a new message.
  */
-export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/ messageDesc(file_memdb, 28);
+export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 28);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterRequest
  */
-export type TryAddToCounterRequest = Message<'memdb.v1.TryAddToCounterRequest'> & {
+export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -1122,14 +1135,13 @@ export type TryAddToCounterRequest = Message<'memdb.v1.TryAddToCounterRequest'> 
  * Describes the message memdb.v1.TryAddToCounterRequest.
  * Use `create(TryAddToCounterRequestSchema)` to create a new message.
  */
-export const TryAddToCounterRequestSchema: GenMessage<TryAddToCounterRequest> =
-  /*@__PURE__*/
+export const TryAddToCounterRequestSchema: GenMessage<TryAddToCounterRequest> = /*@__PURE__*/
   messageDesc(file_memdb, 29);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterResponse
  */
-export type TryAddToCounterResponse = Message<'memdb.v1.TryAddToCounterResponse'> & {
+export type TryAddToCounterResponse = Message<"memdb.v1.TryAddToCounterResponse"> & {
   /**
    * False if the amount did not fit. Nothing was counted then.
    *
@@ -1156,14 +1168,13 @@ export type TryAddToCounterResponse = Message<'memdb.v1.TryAddToCounterResponse'
  * Describes the message memdb.v1.TryAddToCounterResponse.
  * Use `create(TryAddToCounterResponseSchema)` to create a new message.
  */
-export const TryAddToCounterResponseSchema: GenMessage<TryAddToCounterResponse> =
-  /*@__PURE__*/
+export const TryAddToCounterResponseSchema: GenMessage<TryAddToCounterResponse> = /*@__PURE__*/
   messageDesc(file_memdb, 30);
 
 /**
  * @generated from message memdb.v1.DeleteCounterRequest
  */
-export type DeleteCounterRequest = Message<'memdb.v1.DeleteCounterRequest'> & {
+export type DeleteCounterRequest = Message<"memdb.v1.DeleteCounterRequest"> & {
   /**
    * @generated from field: bytes name = 1;
    */
@@ -1174,18 +1185,21 @@ export type DeleteCounterRequest = Message<'memdb.v1.DeleteCounterRequest'> & {
  * Describes the message memdb.v1.DeleteCounterRequest.
  * Use `create(DeleteCounterRequestSchema)` to create a new message.
  */
-export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/ messageDesc(file_memdb, 31);
+export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 31);
 
 /**
  * @generated from message memdb.v1.DeleteCounterResponse
  */
-export type DeleteCounterResponse = Message<'memdb.v1.DeleteCounterResponse'> & {};
+export type DeleteCounterResponse = Message<"memdb.v1.DeleteCounterResponse"> & {
+};
 
 /**
  * Describes the message memdb.v1.DeleteCounterResponse.
  * Use `create(DeleteCounterResponseSchema)` to create a new message.
  */
-export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/ messageDesc(file_memdb, 32);
+export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 32);
 
 /**
  * How many replicas answer before the call does.
@@ -1233,7 +1247,8 @@ export type Consistency = (typeof Consistency)[keyof typeof Consistency] | Unkno
 /**
  * Describes the enum memdb.v1.Consistency.
  */
-export const ConsistencySchema: GenEnum<Consistency> = /*@__PURE__*/ enumDesc(file_memdb, 0);
+export const ConsistencySchema: GenEnum<Consistency> = /*@__PURE__*/
+  enumDesc(file_memdb, 0);
 
 /**
  * What became of a call that failed.
@@ -1271,7 +1286,8 @@ export type Outcome = (typeof Outcome)[keyof typeof Outcome] | UnknownEnum;
 /**
  * Describes the enum memdb.v1.Outcome.
  */
-export const OutcomeSchema: GenEnum<Outcome> = /*@__PURE__*/ enumDesc(file_memdb, 1);
+export const OutcomeSchema: GenEnum<Outcome> = /*@__PURE__*/
+  enumDesc(file_memdb, 1);
 
 /**
  * Every call but those of grpc.health.v1 and of server reflection wants the metadata `authorization: Bearer TOKEN`.
@@ -1286,148 +1302,150 @@ export const KeyValue: GenService<{
    * @generated from rpc memdb.v1.KeyValue.Get
    */
   get: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof GetRequestSchema;
     output: typeof GetResponseSchema;
-  };
+  },
   /**
    * Stores a value.
    *
    * @generated from rpc memdb.v1.KeyValue.Set
    */
   set: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof SetRequestSchema;
     output: typeof SetResponseSchema;
-  };
+  },
   /**
    * Deletes a key; deleting what is absent is no error.
    *
    * @generated from rpc memdb.v1.KeyValue.Delete
    */
   delete: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof DeleteRequestSchema;
     output: typeof DeleteResponseSchema;
-  };
+  },
   /**
    * Changes a key in one step, if a condition holds, and tells what it held before. Linearizable, and made once.
    *
    * @generated from rpc memdb.v1.KeyValue.Change
    */
   change: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof ChangeRequestSchema;
     output: typeof ChangeResponseSchema;
-  };
+  },
   /**
    * The values of up to 1,000 keys. It fails if one of them does.
    *
    * @generated from rpc memdb.v1.KeyValue.GetMany
    */
   getMany: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof GetManyRequestSchema;
     output: typeof GetManyResponseSchema;
-  };
+  },
   /**
    * Stores up to 1,000 values, not atomically. It fails if one of them does, with an unknown outcome if any may be stored.
    *
    * @generated from rpc memdb.v1.KeyValue.SetMany
    */
   setMany: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof SetManyRequestSchema;
     output: typeof SetManyResponseSchema;
-  };
+  },
   /**
    * Adds to a value that is a whole number in decimal digits; an absent one counts as 0. Linearizable.
    *
    * @generated from rpc memdb.v1.KeyValue.Add
    */
   add: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof AddRequestSchema;
     output: typeof AddResponseSchema;
-  };
+  },
   /**
    * The newest version of a key, and the answer of each replica.
    *
    * @generated from rpc memdb.v1.KeyValue.QuorumGet
    */
   quorumGet: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof QuorumGetRequestSchema;
     output: typeof QuorumGetResponseSchema;
-  };
+  },
   /**
    * The value of a counter; 0 if it does not exist. A counter has nothing to do with a key of its name.
    *
    * @generated from rpc memdb.v1.KeyValue.GetCounter
    */
   getCounter: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof GetCounterRequestSchema;
     output: typeof GetCounterResponseSchema;
-  };
+  },
   /**
    * Adds to a counter, for ever or until an expiry.
    *
    * @generated from rpc memdb.v1.KeyValue.AddToCounter
    */
   addToCounter: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof AddToCounterRequestSchema;
     output: typeof AddToCounterResponseSchema;
-  };
+  },
   /**
    * Adds to a counter unless its serial adds would pass a maximum: a rate limiter with a ttl, and a quota without.
    *
    * @generated from rpc memdb.v1.KeyValue.TryAddToCounter
    */
   tryAddToCounter: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof TryAddToCounterRequestSchema;
     output: typeof TryAddToCounterResponseSchema;
-  };
+  },
   /**
    * Removes all adds of a counter.
    *
    * @generated from rpc memdb.v1.KeyValue.DeleteCounter
    */
   deleteCounter: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof DeleteCounterRequestSchema;
     output: typeof DeleteCounterResponseSchema;
-  };
+  },
   /**
    * A page of keys, in no particular order.
    *
    * @generated from rpc memdb.v1.KeyValue.Scan
    */
   scan: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof ScanRequestSchema;
     output: typeof ScanResponseSchema;
-  };
+  },
   /**
    * A page of keys in the order of their bytes, with their values.
    *
    * @generated from rpc memdb.v1.KeyValue.Range
    */
   range: {
-    methodKind: 'unary';
+    methodKind: "unary";
     input: typeof RangeRequestSchema;
     output: typeof RangeResponseSchema;
-  };
+  },
   /**
    * The keys that there are, and then each change. It never ends without an error: call it again with the last token.
    *
    * @generated from rpc memdb.v1.KeyValue.Watch
    */
   watch: {
-    methodKind: 'server_streaming';
+    methodKind: "server_streaming";
     input: typeof WatchRequestSchema;
     output: typeof WatchResponseSchema;
-  };
-}> = /*@__PURE__*/ serviceDesc(file_memdb, 0);
+  },
+}> = /*@__PURE__*/
+  serviceDesc(file_memdb, 0);
+

@@ -64,7 +64,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'atomic_pages',
   ],
   checkouts: ['carts_ordered', 'carts_sold_out', 'jobs_shipped', 'updates_stored', 'ranges_deleted'],
-  locks: ['locks_granted', 'locks_lost', 'locks_tried', 'leaders_read'],
+  locks: ['locks_granted', 'locks_lost', 'locks_tried', 'leaders_read', 'lock_deletions_refused', 'periods_claimed'],
   functions: ['functions_called'],
   'endless-scripts': ['scripts_killed'],
   'watch-cuts': ['watch_reads_total'],

@@ -97,6 +97,11 @@ public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
     return new Next();
   }
 
+  /** Makes an item that was taken the next one again. */
+  final void putBack(T item) {
+    items.addFirst(item);
+  }
+
   final void onItems(List<T> more, boolean isLast) {
     items.addAll(more);
     hasMore = !isLast;

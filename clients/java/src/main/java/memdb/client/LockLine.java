@@ -166,7 +166,7 @@ final class LockLine {
   private void onEvent(WatchEvent event) {
     boolean isNews = switch (event.kind()) {
       case GAP, SYNCED -> true;
-      case DELETE -> Arrays.equals(event.keyBytes(), name);
+      case DELETE, COLLECTION -> Arrays.equals(event.keyBytes(), name);
       case PUT -> Arrays.equals(event.keyBytes(), name) && event.version().stamp().counter() != view.counter();
     };
     if (event.kind() == WatchEvent.Kind.GAP) stopWatch();

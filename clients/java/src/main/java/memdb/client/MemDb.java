@@ -392,7 +392,7 @@ public final class MemDb implements AutoCloseable {
 
   /** As {@link #watch(String, Option...)}, for a prefix of any bytes. */
   public Watch watch(byte[] prefix, Option... options) {
-    return new Watch(engine, false, prefix, options);
+    return new Watch(engine, false, prefix, options).placed();
   }
 
   /** As {@link #watch(String, Option...)}, for counters. The value of a put is the sum in decimal digits. */
@@ -402,7 +402,7 @@ public final class MemDb implements AutoCloseable {
 
   /** As {@link #watchCounters(String, Option...)}, for a prefix of any bytes. */
   public Watch watchCounters(byte[] prefix, Option... options) {
-    return new Watch(engine, true, prefix, options);
+    return new Watch(engine, true, prefix, options).placed();
   }
 
   /** {@return the session's logical time, which grows until a reset} {@link ClientBuilder#token} continues it. */

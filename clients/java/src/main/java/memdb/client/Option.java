@@ -51,14 +51,17 @@ public sealed interface Option permits Consistency, NamedOption {
     return new NamedOption(NamedOption.Name.FROM, 0, Arguments.given("token", token));
   }
 
-  /** A watch begins now, with {@link WatchEvent.Kind#SYNCED}, and does not list the keys that exist. */
+  /**
+   * A watch begins now, with {@link WatchEvent.Kind#SYNCED}, and does not list the keys that exist. The call that makes
+   * it waits for a node's answer. If none comes within the client's time limit, the watch begins with a gap.
+   */
   static Option fromNow() {
     return from(WatchState.FROM_NOW);
   }
 
   /**
    * A watch reports a written hash, set, sorted set or list as a put that has a {@link WatchEvent#collection} and no
-   * value. Without this option it reports a delete, so that every put has a value.
+   * value. Without this option the kind is {@link WatchEvent.Kind#COLLECTION}, so that every put has a value.
    */
   static Option collections() {
     return new NamedOption(NamedOption.Name.COLLECTIONS, 0, null);

@@ -21,7 +21,7 @@ public final class Watch extends Cursor<WatchEvent> {
 
   private final WatchState state;
   /** 0 for a watch that retries for ever. */
-  private final long timeoutMs;
+  private long timeoutMs;
   private final Loop.Timer pause;
   /** Chooses the node. Watches of one prefix go to the same one, which reads each key once for all of them. */
   private int partition;
@@ -40,6 +40,22 @@ public final class Watch extends Cursor<WatchEvent> {
     pause = engine.loop.timer(this::ask);
     partition = KeyHash.of(stored, 0);
     token = state.token();
+  }
+
+  /** Waits until a watch from "now" has its place in the logs, so that it reports all that the program does next. */
+  Watch placed() {
+    if (!token.equals(WatchState.FROM_NOW)) return this;
+    long ownMs = timeoutMs;
+    timeoutMs = Math.min(ownMs == 0 ? Long.MAX_VALUE : ownMs, engine.settings.timeoutMs());
+    try {
+      next().ifPresent(synced -> engine.loop.run(() -> putBack(synced)));
+    } catch (MemDbException unplaced) {
+      // The first call of next meets the same failure if it lasts.
+      engine.loop.run(state::beginWithGap);
+      token = WatchState.FROM_START;
+    }
+    engine.loop.run(() -> timeoutMs = ownMs);
+    return this;
   }
 
   /**

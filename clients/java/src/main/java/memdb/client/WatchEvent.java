@@ -8,12 +8,14 @@ public final class WatchEvent {
   public enum Kind {
     /** The key holds this value now or, with {@link Option#collections}, a collection. */
     PUT,
-    /** The key has no value now. Without {@link Option#collections}, it may hold a collection. */
+    /** The key does not exist now. */
     DELETE,
     /** Changes may have been missed. A put of every key that exists follows. */
     GAP,
     /** The listing after a gap is complete. A key that was not named since the gap does not exist. */
-    SYNCED
+    SYNCED,
+    /** Without {@link Option#collections}: the key holds a collection now, and so has no value. */
+    COLLECTION
   }
 
   private final Kind kind;
@@ -52,9 +54,8 @@ public final class WatchEvent {
   }
 
   /**
-   * {@return the type of the collection that a put reports: "hash", "set", "zset", "list", "stream" or
-   * "database"} Such a put has no value.
-   * It is empty for all other events, and always without {@link Option#collections}.
+   * {@return the type of the collection that the key holds: "hash", "set", "zset", "list", "stream" or
+   * "database"} Such an event has no value. It is empty for all other events.
    */
   public Optional<String> collection() {
     return Optional.ofNullable(collection);

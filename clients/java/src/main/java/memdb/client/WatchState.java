@@ -33,7 +33,7 @@ final class WatchState {
   private static final int DUE_MAX = 1024;
   private static final int DUE_BYTES = 16 * 1024;
 
-  private record Told(Stamp stamp, boolean hasValue) {
+  private record Told(Stamp stamp, boolean hasValue, boolean isString) {
     /** At equal stamps a deletion is newer, since it is the eviction or expiry of that value. */
     boolean isNewerThan(Told other) {
       int order = stamp.compareTo(other.stamp);
@@ -50,7 +50,7 @@ final class WatchState {
   /** The last reported version of recent keys, in two generations. Keys are their bytes as Latin-1. */
   private Map<String, Told> told = new HashMap<>();
   private Map<String, Told> toldBefore = new HashMap<>();
-  /** An expiry writes no record, so the watch tracks expiry times and requests each key again when it is due. */
+  /** The nodes take seconds to find an expired value, so the watch requests each key again when it is due. */
   private final Map<String, Long> deadlines = new LinkedHashMap<>();
   private int deadlinesBytes;
   private long nextDueMs = Long.MAX_VALUE;
@@ -82,6 +82,11 @@ final class WatchState {
     return isListing || token.length == 0 ? FROM_START : Base64.getUrlEncoder().withoutPadding().encodeToString(token);
   }
 
+  /** Makes a watch from "now" that has had no reply begin with a gap, since that moment has passed. */
+  void beginWithGap() {
+    isFromNow = false;
+  }
+
   WatchMessages.Ask ask(double waitMsMax) {
     long waitMs = (long) Math.max(0, Math.min(waitMsMax, Math.min(WAIT_MS, nextDueMs - nowMs)));
     return new WatchMessages.Ask(isCounters, isFromNow, prefix, token, due, waitMs);
@@ -105,11 +110,18 @@ final class WatchState {
       told = new HashMap<>();
     }
     for (WatchMessages.Entry entry : reply.entries()) {
-      String collection = reportsCollections ? entry.collection() : null;
+      String collection = entry.collection();
+      String name = new String(entry.key(), ISO_8859_1);
       boolean isPut = collection != null || entry.version().content != null;
-      Version version = newsOf(new String(entry.key(), ISO_8859_1), entry.version(), isPut);
+      Told last = told.getOrDefault(name, toldBefore.get(name));
+      Version version = newsOf(name, entry.version(), isPut, last);
       if (version == null) continue;
       WatchEvent.Kind kind = isPut ? WatchEvent.Kind.PUT : WatchEvent.Kind.DELETE;
+      if (collection != null && !reportsCollections) kind = WatchEvent.Kind.COLLECTION;
+      // The string was deleted before the collection was made. A program that ignores collections must learn that.
+      if (kind == WatchEvent.Kind.COLLECTION && last != null && last.isString()) {
+        events.add(new WatchEvent(WatchEvent.Kind.DELETE, entry.key(), new Version(null, last.stamp(), 0), null, before));
+      }
       events.add(new WatchEvent(kind, entry.key(), version, collection, before));
     }
     if (isSynced) events.add(new WatchEvent(WatchEvent.Kind.SYNCED, null, null, null, before));
@@ -120,12 +132,11 @@ final class WatchState {
   }
 
   /** Null for a version that was reported before. */
-  private Version newsOf(String name, Version version, boolean isPut) {
+  private Version newsOf(String name, Version version, boolean isPut, Told last) {
     long deadlineMs = noteDeadline(name, isPut ? version.expiresAtMs : 0);
     // Counters have no stamps.
     if (isCounters) return version;
-    Told last = told.getOrDefault(name, toldBefore.get(name));
-    Told next = new Told(version.stamp(), isPut);
+    Told next = new Told(version.stamp(), isPut, version.content != null);
     if (last != null && !next.isNewerThan(last)) return null;
     told.put(name, next);
     return next.hasValue() ? version : new Version(null, version.stamp(), deadlineMs <= nowMs ? deadlineMs : 0);

@@ -16,7 +16,7 @@ class CursorTest extends WithFakeNodes {
   @Test
   void aHeldRequestIsNoSilenceAndTakesNoRoom() {
     connect(2, builder -> builder.maxInFlight(1));
-    CompletableFuture<Optional<WatchEvent>> event = db.watch("", Option.fromNow()).nextAsync();
+    CompletableFuture<Optional<WatchEvent>> event = unplacedWatch().nextAsync();
     FakeNode.Asked held = asked(1);
     for (int step = 0; step < 40; step++) {
       pass(250);
@@ -36,7 +36,7 @@ class CursorTest extends WithFakeNodes {
   void aWatchLeavesANodeThatAnswersNoPing() {
     connect(2);
     node(1).isMute = true;
-    db.watch("", Option.fromNow()).nextAsync();
+    unplacedWatch().nextAsync();
     asked(1);
     pass(1000);
     long heard = chunksOfNodeTwo();
@@ -65,7 +65,7 @@ class CursorTest extends WithFakeNodes {
   @Test
   void aWatchGoesOnAfterACancelAndEndsWithItsClient() {
     connect(1);
-    Watch watch = db.watch("", Option.fromNow());
+    Watch watch = unplacedWatch();
     assertTrue(watch.nextAsync().cancel(true));
     answer(asked(1), 1);
     CompletableFuture<Optional<WatchEvent>> event = watch.nextAsync();
@@ -76,6 +76,24 @@ class CursorTest extends WithFakeNodes {
     assertNothingMoreIsSent();
     assertEquals(Optional.empty(), Checks.result(event));
     assertEquals(Optional.empty(), watch.next());
+  }
+
+  @Test
+  void aWatchFromNowHasItsPlaceWhenItIsMadeOrBeginsWithAGap() {
+    connect(1);
+    CompletableFuture<Watch> making = Checks.beside(() -> db.watch("", Option.fromNow()));
+    FakeNode.Asked first = asked(1);
+    assertFalse(making.isDone());
+    answer(first, 7);
+    assertEquals(WatchEvent.Kind.SYNCED, Checks.result(making).next().orElseThrow().kind());
+    CompletableFuture<Watch> unanswered = Checks.beside(() -> db.watch("", Option.fromNow()));
+    asked(1);
+    pass(engine.settings.timeoutMs());
+    assertEquals("start", Checks.result(unanswered).token());
+  }
+
+  private Watch unplacedWatch() {
+    return new Watch(engine, false, new byte[0], new Option[] {Option.fromNow()});
   }
 
   @Test
@@ -90,7 +108,7 @@ class CursorTest extends WithFakeNodes {
   @Test
   void watchesAreBounded() {
     connect(1);
-    Watch begun = db.watch("", Option.fromNow());
+    Watch begun = unplacedWatch();
     CompletableFuture<Optional<WatchEvent>> synced = begun.nextAsync();
     answer(asked(1), 7);
     Checks.result(synced);

@@ -65,16 +65,20 @@ class WatchStateTest {
   }
 
   @Test
-  void aCollectionIsAPutWithItsTypeIfTheWatchAsksForCollectionsAndOtherwiseADelete() {
+  void aCollectionIsAPutWithItsTypeIfTheWatchAsksForCollectionsAndNeverADelete() {
     Version version = new Version(null, new Stamp(7, 1), 4000);
     WatchMessages.Reply reply = reply(false, false, 1, 1000, new WatchMessages.Entry(new byte[] {'h'}, version, "hash"));
     WatchEvent put = new WatchState(false, new byte[0], "AQ", true).take(reply).get(0);
     assertEquals(List.of(WatchEvent.Kind.PUT, Optional.of("hash")), List.of(put.kind(), put.collection()));
     assertEquals(Optional.of(Instant.ofEpochMilli(4000)), put.version().expiresAt());
     assertThrows(IllegalStateException.class, put::value);
-    WatchEvent delete = state.take(reply).get(0);
-    assertEquals(List.of(WatchEvent.Kind.DELETE, Optional.empty()), List.of(delete.kind(), delete.collection()));
-    assertEquals(10_000, state.ask(10_000).waitMs());
+    WatchEvent notice = state.take(reply).get(0);
+    assertEquals(List.of(WatchEvent.Kind.COLLECTION, Optional.of("hash")), List.of(notice.kind(), notice.collection()));
+    WatchState copy = new WatchState(false, new byte[0], "AQ", false);
+    Version text = new Version(new byte[] {'v'}, new Stamp(5, 1), 0);
+    copy.take(reply(false, false, 1, 1000, new WatchMessages.Entry(new byte[] {'h'}, text, null)));
+    List<WatchEvent.Kind> kinds = copy.take(reply).stream().map(WatchEvent::kind).toList();
+    assertEquals(List.of(WatchEvent.Kind.DELETE, WatchEvent.Kind.COLLECTION), kinds);
   }
 
   private List<String> take(boolean isGap, boolean isListing, int token, long nowMs, WatchMessages.Entry... entries) {
