@@ -39,7 +39,8 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     Both secrets work until --finish, which names and closes the connections that use the earlier one. Programs on
     HTTP or gRPC appear as their manager.`,
   'redis-url': `
-    Without --app or --key, the password is that of the first client key, which may reach all data.`,
+    Without --app or --key, the password is that of the first client key, which may reach all data. If the
+    databases 0 to 15 hold keys outside applications, or the cluster does not say, give --atomic or --database.`,
   delete: `
     Deleting by --prefix is not atomic. A key that is written meanwhile may stay, or may be deleted without being
     counted. It deletes no counters, and refuses an empty prefix.`,

@@ -40,7 +40,7 @@ export interface TestCluster {
   readonly clientUrl: string;
   /** The same with an access key of the role `admin`. */
   readonly adminUrl: string;
-  /** The Redis endpoint of node 1. `redisUrls` has that of each node. */
+  /** The Redis endpoint of node 1, without a database: append `/16` for an atomic one. `redisUrls` has that of each node. */
   readonly redisUrl: string;
   readonly redisUrls: readonly string[];
   /** Has the nodes' logs and data until `stop`. */

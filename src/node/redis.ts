@@ -49,6 +49,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisServerDependencies
     operations,
     inspection,
     limits,
+    applications: () => node.topology?.applications?.all ?? [],
     estimateKeys: (database) => {
       const { keyspace } = node;
       // A node that owns nothing yet has no estimate, and counts with a scan.

@@ -10,6 +10,8 @@ import {
   type ScanReply,
   textBytes,
   viewOf,
+  type WireApplication,
+  type WireApplications,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, contentsOffset, readSummary } from '../model/page.js';
@@ -23,6 +25,13 @@ export interface ClientDatabaseOptions {
   readonly nowMs: () => number;
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
+}
+
+/** Throws `MemDbError` if the nodes do not tell this access key. */
+export async function applicationsOf(client: Client): Promise<readonly WireApplication[]> {
+  const { applications } = (await client.admin.status()) as { readonly applications?: WireApplications };
+  if (applications !== undefined) return applications.all;
+  throw new MemDbError('not-permitted', 'A restricted access key cannot tell which keys belong to applications.');
 }
 
 /** Gives Redis commands access to the keys of a cluster through a client. */

@@ -35,7 +35,7 @@ import { routeOf } from '../redis/dispatch/route.js';
 import { TransactionQueue } from '../redis/dispatch/transaction-queue.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
-import { ClientDatabase } from './client-database.js';
+import { applicationsOf, ClientDatabase } from './client-database.js';
 
 export interface HttpCommandsOptions {
   /** Returns the current Unix time in milliseconds. */
@@ -154,6 +154,7 @@ export class HttpCommands implements CommandRunner {
       },
       allDatabases: this.#allDatabases,
       onFlush: (command) => log('flush', { command, ...flushedDatabases(command, { selected, range }) }),
+      applications: () => applicationsOf(this.#client),
       estimateKeys: () => this.#estimateKeyCount(selected),
       // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
       facts: () => ({ Server: () => SERVER_INFO }),

@@ -404,7 +404,7 @@ seeded('redis-url and keygen hand out no more than is meant', async (t) => {
   t.is((await json('redis-url --app shop --cluster')).port, site.httpPort + 3);
   for (const option of ['--key', '--keys', '--config']) await run(`redis-url --app shop ${option} x`, 2);
   t.regex(
-    await errors(`redis-url --sentinel --keys ${site.directory}/keys.toml --address a:1`),
+    await errors(`redis-url --sentinel --atomic --keys ${site.directory}/keys.toml --address a:1`),
     /all data.*--app NAME/,
   );
   const { database } = (await json('databases')).databases.find(({ name }: { name: string }) => name === 'shop/1');

@@ -28,6 +28,7 @@ type FakeClient = Partial<
     | 'contains'
     | 'quorumGet'
     | 'keysBytes'
+    | 'keysPage'
     | 'countersBytes'
     | 'counter'
     | 'change'
@@ -911,8 +912,38 @@ test("import sends expiresAt as an absolute time, and ttl as a TTL for the nodes
   t.deepEqual(sent, [at, 60_000]);
 });
 
+/** A cluster with these stored keys, and the application `shop` in database 32. */
+function clusterWith(...keys: string[]): FakeClient {
+  return {
+    admin: { status: async () => ({ applications: { all: [{ name: 'shop', first: 32, count: 1 }] } }) },
+    keysPage: async () => ({ keys: keys.map((key) => Buffer.from(key, 'latin1')), next: undefined }),
+  };
+}
+
+test('redis-url moves to the atomic database by itself only while the databases 0 to 15 are known to be unused', async (t) => {
+  const files = { keys: keysFile(['app', 'client']) };
+  const printed = async (options: RunOptions, ...words: string[]): Promise<string> => {
+    const { text, errors } = await run(['redis-url', '--keys', 'keys', '--address', 'db:1', ...words], {
+      files,
+      ...options,
+    });
+    return text || errors;
+  };
+  t.regex(await printed({ client: clusterWith('shop:cart', '\xffdb\x10', '\xffdb\x20') }), /@db:1\/16\n$/);
+  const unreachable = { connectError: new MemDbError('unavailable', 'Nobody answers.') };
+  for (const options of [
+    { client: clusterWith('cart') },
+    { client: clusterWith('\xffdb\x01shop:cart') },
+    unreachable,
+  ]) {
+    t.regex(await printed(options), /--atomic for 16.*--database 0/);
+    t.regex(await printed(options, '--atomic'), /@db:1\/16\n$/);
+    t.regex(await printed(options, '--database', '0'), /@db:1\/0\n$/);
+  }
+});
+
 test('redis-url prints the URL of the development cluster, or says why there is none', async (t) => {
-  const cluster = { clientUrl: 'memdb://a', adminUrl: 'memdb://b', manager: null, nodes: [] };
+  const cluster = { clientUrl: url, adminUrl: 'memdb://b', manager: null, nodes: [] };
   const running = (fields: object): RunOptions => ({
     files: { '.memdb/cluster.json': Buffer.from(JSON.stringify({ ...cluster, ...fields })) },
   });
@@ -921,13 +952,25 @@ test('redis-url prints the URL of the development cluster, or says why there is 
     '.memdb/keys.toml': keysFile(['dev-client', 'client'], ['app', 'client']),
   };
   const password = redisPassword(Buffer.from('A'.repeat(43), 'base64url'));
-  const redisUrl = `redis://dev-client:${password}@127.0.0.1:10200`;
-  t.is((await run(['redis-url'], { files })).text, `${redisUrl}\n`);
-  const fields = { host: '127.0.0.1', port: 10_200, username: 'dev-client', password, tls: false };
-  t.deepEqual(JSON.parse((await run(['redis-url', '--json'], { files })).text), { url: redisUrl, ...fields });
-  t.is((await run(['redis-url', '--key', 'app'], { files })).text, `redis://app:${password}@127.0.0.1:10200\n`);
-  t.regex((await run(['redis-url', '--key', 'x'], { files })).errors, /no client key "x"; .* has dev-client, app/);
-  t.regex((await run(['redis-url', '--tls'], { files })).errors, /the development cluster takes no option but --key/);
+  const redisUrl = `redis://dev-client:${password}@127.0.0.1:10200/16`;
+  t.is((await run(['redis-url'], { files, client: clusterWith() })).text, `${redisUrl}\n`);
+  const fields = { host: '127.0.0.1', port: 10_200, username: 'dev-client', password, tls: false, database: 16 };
+  t.deepEqual(JSON.parse((await run(['redis-url', '--json'], { files, client: clusterWith() })).text), {
+    url: redisUrl,
+    ...fields,
+  });
+  t.is(
+    (await run(['redis-url', '--key', 'app'], { files, client: clusterWith() })).text,
+    `redis://app:${password}@127.0.0.1:10200/16\n`,
+  );
+  t.regex(
+    (await run(['redis-url', '--key', 'x'], { files, client: clusterWith() })).errors,
+    /no client key "x"; .* has dev-client, app/,
+  );
+  t.regex(
+    (await run(['redis-url', '--tls'], { files, client: clusterWith() })).errors,
+    /the development cluster takes no option but --key/,
+  );
   for (const without of [{}, { redisUrl: null }]) {
     const refused = await run(['redis-url'], running(without));
     t.is(refused.code, 1);
@@ -960,28 +1003,28 @@ test('redis-url finds an installed node by its configuration, or by keys file an
     lone: config('off', 'sentinel_listen = "*:26379"\n'),
   };
   const urlOf = async (...words: string[]): Promise<string> => {
-    const { text, errors } = await run(['redis-url', ...words], { files, environment: {} });
+    const { text, errors } = await run(['redis-url', ...words], { files, environment: {}, client: clusterWith() });
     return (text || errors).replace(redisPassword(Buffer.from(secret, 'base64url')), 'PASSWORD').trimEnd();
   };
-  t.is(await urlOf('--config', 'plain'), 'redis://app:PASSWORD@10.0.0.1:6379');
-  t.is(await urlOf('--config', 'plain', '--key', 'other'), 'redis://other:PASSWORD@10.0.0.1:6379');
-  t.is(await urlOf('--config', 'tls'), 'rediss://app:PASSWORD@[::1]:6379');
-  t.is(await urlOf('--config', 'tls', '--address', 'db.example:1'), 'rediss://app:PASSWORD@db.example:1');
-  t.is(await urlOf('--keys', keys, '--address', 'db.example:1'), 'redis://app:PASSWORD@db.example:1');
-  t.is(await urlOf('--keys', keys, '--address', 'db.example:1', '--tls'), 'rediss://app:PASSWORD@db.example:1');
+  t.is(await urlOf('--config', 'plain'), 'redis://app:PASSWORD@10.0.0.1:6379/16');
+  t.is(await urlOf('--config', 'plain', '--key', 'other'), 'redis://other:PASSWORD@10.0.0.1:6379/16');
+  t.is(await urlOf('--config', 'tls'), 'rediss://app:PASSWORD@[::1]:6379/16');
+  t.is(await urlOf('--config', 'tls', '--address', 'db.example:1'), 'rediss://app:PASSWORD@db.example:1/16');
+  t.is(await urlOf('--keys', keys, '--address', 'db.example:1'), 'redis://app:PASSWORD@db.example:1/16');
+  t.is(await urlOf('--keys', keys, '--address', 'db.example:1', '--tls'), 'rediss://app:PASSWORD@db.example:1/16');
   t.regex(await urlOf('--config', 'plain', '--key', 'peers'), /no client key "peers"; the keys file has app, other/);
   t.regex(await urlOf('--config', 'plain', '--keys', nodeKeys), /no key of role "client"/);
   t.regex(await urlOf('--config', 'off'), /redis\.listen of the installed node is "off"/);
   t.regex(await urlOf(), /memdb dev starts one/);
-  t.is(await urlOf('--config', 'sentinel'), 'redis://app:PASSWORD@db1:7000');
+  t.is(await urlOf('--config', 'sentinel'), 'redis://app:PASSWORD@db1:7000/16');
   t.regex(await urlOf('--config', 'sentinel', '--sentinel'), /^name +memdb\nsentinels +db1:26379\nusername +app\n/);
   t.regex(await urlOf('--config', 'plain', '--sentinel'), /redis\.sentinel_listen of the installed node is "off"/);
   t.regex(await urlOf('--config', 'lone', '--sentinel'), /Sentinel needs a Redis port/);
   t.is(await urlOf('--config', 'cluster', '--cluster'), 'redis://app:PASSWORD@10.0.0.1:7000');
   t.is(await urlOf('--config', 'balanced', '--cluster', '--atomic'), 'redis://app:PASSWORD@lb:7001');
   t.regex(await urlOf('--config', 'plain', '--cluster'), /redis\.cluster_listen of the installed node is "off"/);
-  t.is(await urlOf('--config', 'served'), 'redis://app:PASSWORD@lb:6380');
-  t.is(await urlOf('--config', 'served', '--address', 'db:1'), 'redis://app:PASSWORD@db:1');
+  t.is(await urlOf('--config', 'served'), 'redis://app:PASSWORD@lb:6380/16');
+  t.is(await urlOf('--config', 'served', '--address', 'db:1'), 'redis://app:PASSWORD@db:1/16');
   t.regex(await urlOf('--config', 'unserved'), /redis\.load_balancer is set, but/);
   t.regex(await urlOf('--config', 'unled', '--cluster'), /redis\.cluster_advertise is set, but/);
   t.is(await urlOf('--keys', 'ranged', '--address', 'db:1', '--atomic'), 'redis://shop:PASSWORD@db:1');

@@ -26,7 +26,7 @@ test('lru evicts the serial keys of a cache that deletes and refills, and spares
   const keys = names('page', 3 * KEYS_THAT_FIT);
   const refill = (key: string): string[][] => [
     ['SET', key, 'old'],
-    ['GETDEL', key],
+    ['DEL', key],
     ['SET', key, 'new'],
   ];
   t.deepEqual(await errorsOf(cluster, keys, refill), []);

@@ -186,13 +186,20 @@ test('a partly failed multi-key write reports an unknown outcome', async (t) => 
   const refuse = async (key: Uint8Array): Promise<void> => {
     if (`${Buffer.from(key)}` === 'bad') throw new MemDbError('key-too-large', 'too long');
   };
+  const admin = { status: async () => ({ applications: { all: [] } }) };
   const keysPage = async (): Promise<object> => ({ keys: [Buffer.from('a'), Buffer.from('bad')] });
-  const app = managerApp({ set: refuse, delete: refuse, getVersion: refuse, contains: async () => true, keysPage });
+  const app = managerApp({
+    set: refuse,
+    delete: refuse,
+    getVersion: refuse,
+    contains: async () => true,
+    keysPage,
+    admin,
+  });
   for (const [path, body, outcome] of [
     ['/', '["MSET","a","1","bad","2"]', 'unknown'],
     ['/', '["DEL","a","bad"]', 'unknown'],
     ['/', '["FLUSHDB"]', 'unknown'],
-    ['/multi-exec', '[["SET","a","1"],["SET","bad","2"]]', 'unknown'],
     ['/', '["SET","bad","2"]', 'not-applied'],
     ['/', '["MGET","bad","bad"]', 'not-applied'],
     ['/multi-exec', '[["SET","bad","1"],["SET","bad","2"]]', 'not-applied'],

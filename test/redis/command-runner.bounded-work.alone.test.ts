@@ -97,8 +97,6 @@ test.serial('an HTTP request has a bounded number of keys in flight across all i
     ['/', ['MSET', ...pairs], 1000],
     ['/', ['DEL', ...MANY_KEYS], 2000],
     ['/pipeline', MANY_KEYS.map((key) => ['MGET', `${key}a`, `${key}b`]), 2000],
-    ['/multi-exec', [['MSET', ...pairs]], 1000],
-    ['/multi-exec', [['DEL', ...MANY_KEYS]], 2000],
   ] as const) {
     const { counts, app } = countingManager();
     t.is((await app.ask('POST', path, JSON.stringify(body))).status, 200);

@@ -12,9 +12,9 @@ const CASES = [
   { name: 'DEL', commands: [['DEL', 'KEY']], replies: [':1\r\n', NIL] },
   { name: 'UNLINK of two keys', commands: [['UNLINK', 'KEY', 'other']], replies: [':1\r\n', NIL] },
   {
-    name: 'a transaction on two keys',
-    commands: [['MULTI'], ['DEL', 'KEY'], ['DEL', 'other'], ['EXEC']],
-    replies: [OK, QUEUED, QUEUED, '*2\r\n:1\r\n:0\r\n', NIL],
+    name: 'a transaction that deletes',
+    commands: [['MULTI'], ['DEL', 'KEY'], ['EXEC']],
+    replies: [OK, QUEUED, '*1\r\n:1\r\n', NIL],
   },
   {
     name: 'a script that has never written',

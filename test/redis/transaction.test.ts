@@ -80,15 +80,15 @@ test('MULTI, EXEC, WATCH and DISCARD behave as in Redis', async (t) => {
   }
 });
 
-test('a transaction may write several keys, but is refused if it reads across keys', async (t) => {
+test('a transaction on several keys is refused, and applies nothing', async (t) => {
   const redis = new Redis(await startNode(t));
   t.teardown(() => redis.disconnect());
-  const replies = (await redis.multi().set('a', 1).set('b', 2).expire('b', 100).exec()) ?? [];
-  t.deepEqual(replies.map(shown), [
-    [null, 'OK'],
-    [null, 'OK'],
-    [null, 1],
-  ]);
+  await redis.mset('a', 1, 'b', 2);
+  await t.throwsAsync(redis.multi().set('a', 5).set('b', 5).exec(), {
+    message: /^CROSSSLOT .*transaction=False.*\/16/,
+  });
+  await t.throwsAsync(redis.multi().mset('a', 5, 'b', 5).exec(), { message: /^CROSSSLOT / });
+  await t.throwsAsync(redis.multi().del('a', 'b').exec(), { message: /^CROSSSLOT / });
   await t.throwsAsync(redis.multi().incr('a').set('b', 3).exec(), { message: /^CROSSSLOT / });
   await t.throwsAsync(redis.watch('a', 'b'), { message: /^CROSSSLOT / });
   t.deepEqual(await redis.mget('a', 'b'), ['1', '2']);

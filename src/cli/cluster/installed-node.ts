@@ -2,7 +2,7 @@ import { formatUrl } from '@memdb/protocol';
 import { formatAddress, isWildcard } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import { ConfigError } from '../../config/config-error.js';
-import { type KeyRing, parseKeys, parseValidKeys } from '../../config/key-ring.js';
+import { type KeyRing, parseKeys, parseValidKeys, type SharedKey } from '../../config/key-ring.js';
 import { loadConfig } from '../../config/load-config.js';
 import { savedText } from '../../config/saved-text.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
@@ -52,13 +52,18 @@ export function installedCluster(io: CliIo): { readonly url: string; readonly ro
   const otherwise = 'name the cluster with --url or MEMDB_URL';
   const installed = readInstalledNode(io, otherwise, undefined, [], (file, text) => parseKeysToConnect(file, text, io));
   if (installed === undefined) return undefined;
-  const { node, cluster, tls, auth } = installed.config;
+  const { auth } = installed.config;
   const role = installed.keys.preferred('admin') === undefined ? 'client' : 'admin';
   const key = installed.keys.preferred(role);
   if (key === undefined) {
     const message = `${auth.keysFile} has no key of role admin or client: append the output of \`memdb keygen --role admin\` to the keys file of every node, or ${otherwise}`;
     throw new CliError('no-such-key', ExitCode.failed, message);
   }
+  return { url: urlOfNode(installed.config, key), role };
+}
+
+/** The URL at which the programs on a node's machine reach its cluster. */
+export function urlOfNode({ node, cluster, tls }: MemDbConfig, key: SharedKey): string {
   // While plain connections are accepted, other nodes may have no certificate yet.
   const isEncrypted = (tls.certFile ?? tls.caFile) !== undefined && tls.plain === 'refused';
   // The advertised address may not work from here, but it is the one that the certificate names.
@@ -66,7 +71,7 @@ export function installedCluster(io: CliIo): { readonly url: string; readonly ro
   const addresses = [...(isEncrypted ? [] : [local]), node.advertise, ...cluster.seeds];
   const seeds = [...new Map(addresses.map((address) => [formatAddress(address), address])).values()];
   const security = isEncrypted && { tls: true, ...(tls.caFile !== undefined && { caFile: tls.caFile }) };
-  return { url: formatUrl({ keyId: key.id, secret: key.secret, seeds, ...security }), role };
+  return formatUrl({ keyId: key.id, secret: key.secret, seeds, ...security });
 }
 
 /** A running node ignores a mistake in its keys file, and the operator then needs the commands most. */

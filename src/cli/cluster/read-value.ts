@@ -24,6 +24,6 @@ export async function readKey(place: Place, key: string, options: ReadOptions): 
 export function readingAdvice(place: Place, key: string, { readMore }: CollectionPreview): string {
   const app = place.application === undefined ? '' : ` --app ${place.application}`;
   if (place.isMainStore) return `Read all of it: memdb export${app} --store main --prefix ${shellWord(key)}`;
-  if (place.database === 0) return `Read it with a Redis client (memdb redis-url): ${readMore}`;
+  if (place.database === 0) return `Read it with a Redis client (memdb redis-url --database 0): ${readMore}`;
   return `Read more of it: memdb redis${app} --database ${place.number} ${readMore.replace('KEY', () => shellWord(key))}`;
 }

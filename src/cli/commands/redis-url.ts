@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { formatUrl, MemDbError, parseUrl } from '@memdb/protocol';
 import { type Command, Option } from 'commander';
 import { formatAddress, parseAddress } from '../../config/address.js';
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
@@ -15,7 +16,7 @@ import { textTable } from '../../terminal/text-table.js';
 import { type RedisAccess, redisOfApplication } from '../cluster/application-redis.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningDevCluster, URL_HELP } from '../cluster/connection.js';
-import { type InstalledNode, readInstalledNode } from '../cluster/installed-node.js';
+import { type InstalledNode, readInstalledNode, urlOfNode } from '../cluster/installed-node.js';
 import type { CliContext } from '../context/cli-context.js';
 import { addPlaceOptions } from './database-option.js';
 
@@ -42,11 +43,14 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     app: "for this application's Redis store, with its own password and the addresses of all nodes",
     database: 'select this database',
   })
-    .option('--url <url>', `with --app, the cluster to ask: ${URL_HELP}`)
+    .option('--url <url>', `the cluster to ask, with --app or --keys: ${URL_HELP}`)
     .description(
       'print the URL for clients of Redis: of the development cluster that runs here, else of an installed node',
     )
-    .option('--atomic', `select database ${ATOMIC_DATABASE}, where a transaction may use any keys, as in Redis`)
+    .option(
+      '--atomic',
+      `select database ${ATOMIC_DATABASE}, where a transaction may use any keys, as in Redis (default, while databases 0 to 15 are unused)`,
+    )
     .option('--config <file>', `configuration file of the node (default: ${defaultConfigFile}, if it exists)`)
     .option('--keys <file>', 'auth.keys_file')
     .option('--address <host:port>', 'where clients connect, if that is not redis.listen')
@@ -69,14 +73,15 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
         command.error(
           'error: --app asks the cluster, so it takes --url and MEMDB_AUTH_KEYS_FILE in the place of --key, --keys and --config',
         );
-      if (app === undefined && options.url !== undefined) command.error('error: --url needs --app');
+      if ((app ?? options.keys) === undefined && options.url !== undefined)
+        command.error('error: --url needs --app or --keys');
       if (cluster && options.database) command.error('error: clients of Redis Cluster have only database 0');
       if (options.atomic && options.database !== undefined) command.error('error: give either --atomic or --database');
       const port = sentinel ? 'sentinel' : cluster ? 'cluster' : 'data';
       const access =
         app === undefined ? redisOfKeysFile(options, context) : await redisOfApplication(app, port, options, context);
       const { key, addresses, tls } = access;
-      const database = cluster ? undefined : databaseToSelect(key, options);
+      const database = cluster ? undefined : await databaseToSelect(key, options, context);
       if (sentinel) return printSentinels(access, database, context);
       const url = redisUrl(key, addresses[0], tls) + (database === undefined ? '' : `/${database}`);
       const document = {
@@ -98,14 +103,55 @@ function redisOfKeysFile(options: RedisUrlOptions, context: CliContext): RedisAc
     : options.cluster
       ? [shardOfDevCluster, shardOfInstalledNode]
       : [redisOfDevCluster, redisOfInstalledNode];
-  const isOfDev = (options.config ?? options.keys ?? options.address ?? options.tls) === undefined;
-  return (isOfDev ? ofDev(options.key, context.io) : undefined) ?? ofInstalled(options, context);
+  return (isOfDev(options) ? ofDev(options.key, context.io) : undefined) ?? ofInstalled(options, context);
 }
 
 /** All databases of an application, or of a key with `atomic_from`, are atomic, and it has no database 16. */
-function databaseToSelect({ rights }: SharedKey, { app, atomic, database }: RedisUrlOptions): number | undefined {
-  if (database !== undefined) requireDatabase(rangeOf(rights), database);
-  return atomic && app === undefined && rangeOf(rights).isAll ? ATOMIC_DATABASE : database;
+async function databaseToSelect(
+  key: SharedKey,
+  options: RedisUrlOptions,
+  context: CliContext,
+): Promise<number | undefined> {
+  const { app, atomic, database } = options;
+  const range = rangeOf(key.rights);
+  if (database !== undefined) requireDatabase(range, database);
+  if (database !== undefined || app !== undefined || !range.isAll) return database;
+  const doubt = atomic ? undefined : await doubtAboutAtomic(key, options, context);
+  if (doubt === undefined) return ATOMIC_DATABASE;
+  const message = `${doubt}. Say which database you mean: --atomic for ${ATOMIC_DATABASE}, which behaves as a single Redis, or --database 0 for programs that already use that`;
+  throw new CliError('usage', ExitCode.usage, message);
+}
+
+/** Why programs may expect their data in the databases 0 to 15; undefined if there is none. */
+async function doubtAboutAtomic(
+  key: SharedKey,
+  options: RedisUrlOptions,
+  context: CliContext,
+): Promise<string | undefined> {
+  if (key.rights !== undefined) return `the access key ${key.id} is restricted`;
+  const { io } = context;
+  const { hasLeaderlessKeys } = await import('../cluster/leaderless-keys.js');
+  const dev = runningDevCluster(io);
+  // A keys file without a configuration says nothing about where the cluster is.
+  const named =
+    options.keys !== undefined && options.config === undefined
+      ? (options.url ?? io.environment.MEMDB_URL ?? dev?.clientUrl)
+      : undefined;
+  const given = (isOfDev(options) ? dev?.clientUrl : named) || urlOfNode(requireInstalledNode(options, io).config, key);
+  try {
+    const { keyPrefix: _, ...place } = parseUrl(given);
+    const client = await context.connect(formatUrl({ ...place, keyId: key.id, secret: key.secret }), {});
+    const hasKeys = await hasLeaderlessKeys(client, () => io.nowMs()).finally(() => client.close());
+    if (hasKeys === undefined) return 'the databases 0 to 15 are too large to tell whether they are in use';
+    return hasKeys ? 'the databases 0 to 15 hold keys outside applications' : undefined;
+  } catch (error) {
+    if (!(error instanceof MemDbError)) throw error;
+    return `the cluster does not say whether the databases 0 to 15 are in use (${error.message})`;
+  }
+}
+
+function isOfDev({ config, keys, address, tls }: RedisUrlOptions): boolean {
+  return (config ?? keys ?? address ?? tls) === undefined;
 }
 
 /** Undefined if no development cluster runs. */

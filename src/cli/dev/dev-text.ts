@@ -60,10 +60,8 @@ function redisText(url: string, [clusterAddress]: readonly string[] = []): strin
 `;
   return `
 With a client of Redis:
-  redis-cli -u ${url}
-    to try commands on database 0: its keys lie all over the cluster, and a transaction uses one
   redis-cli -u ${url}/${ATOMIC_DATABASE}
-    to try an atomic database, where a transaction uses any keys
+    an atomic database, where a transaction uses any keys
 ${clusterAddress === undefined ? '' : forCluster}`;
 }
 

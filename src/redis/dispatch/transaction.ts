@@ -5,13 +5,13 @@ import { type Call, isAboutConnection } from '../commands/core/command.js';
 import type { CommandContext } from '../commands/core/command-context.js';
 import { crossSlotError } from '../commands/core/command-facts.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/core/key-window.js';
-import { decodedReply, NULL_ARRAY, OK, RedisError, type Reply } from '../commands/core/reply.js';
+import { NULL_ARRAY, OK, RedisError, type Reply } from '../commands/core/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/core/reply-size.js';
 import { bindFunction, callsFunction } from '../commands/functions/function-calls.js';
 import { changesLibraries, type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
-import { indexesByKey, plainNeedOf, planOnKey, readAndRun, runOnEachKey, runWithoutKey } from './key-plans.js';
+import { planOnKey, runWithoutKey } from './key-plans.js';
 import type { Route } from './order.js';
-import { isCrossSlot, keysOfCall, splitOf } from './route.js';
+import { isCrossSlot, keysOfCall } from './route.js';
 import { routeWithLibraries } from './with-libraries.js';
 
 /** What WATCH has read. In an atomic database `key` is the root key. */
@@ -23,12 +23,10 @@ export interface Watch {
 }
 
 export function transactionError(): RedisError {
-  return crossSlotError(
-    'Commands that read, compare or use a collection work on one key in a transaction; several keys may be set, deleted and checked for existence',
-  );
+  return crossSlotError('a transaction works on one key here; a pipeline of redis-py needs transaction=False');
 }
 
-/** One command of a transaction: its parts with one key each, and how its reply comes about after the commit. */
+/** One command of a transaction: itself if it has a key, and how its reply comes about after the commit. */
 interface Queued {
   readonly parts: readonly Call[];
   readonly replyOf: (replies: readonly Reply[]) => Reply | Promise<Reply>;
@@ -43,17 +41,15 @@ interface Plan {
 const CALLS_PER_TURN = 8192;
 
 /**
- * The way of the commands between MULTI and EXEC. Those that read or compare must all use one key, which changes
- * atomically. Plain writes, DEL and EXISTS may use several keys: each key gets one write, other clients may see some keys
- * written before the rest, and DEL and EXISTS count what was there just before. Commands without a key, such as PUBLISH,
- * run after the commit. Throws RedisError.
+ * The way of the commands between MULTI and EXEC. They must all use one key, which changes atomically. Commands without a key,
+ * such as PUBLISH, run after the commit. Throws RedisError.
  */
 export function routeOfTransaction(calls: readonly Call[], watch: Watch | undefined, context: CommandContext): Route {
   const lastCall = calls.findLastIndex(({ command }) => callsFunction(command));
   if (lastCall === -1) return routeOfCalls(calls, watch, context, NO_LIBRARIES);
   if (calls.slice(0, lastCall).some(({ command, args }) => changesLibraries(command.name, args)))
     throw new RedisError('ERR libraries change after the commit, too late for this FCALL; send FUNCTION before MULTI');
-  const meanwhile = { keys: [], order: 'alone', writesSeveral: !isAtomicDatabase(context.selected) } as const;
+  const meanwhile = { keys: [], order: 'alone' } as const;
   return routeWithLibraries(context, meanwhile, (libraries) => routeOfCalls(calls, watch, context, libraries));
 }
 
@@ -83,7 +79,7 @@ function routeOfCalls(
     }
     return routeOfPlan(calls, plan, watch, context).start();
   };
-  return { keys: [], order: 'alone', start, writesSeveral: !isAtomicDatabase(context.selected) };
+  return { keys: [], order: 'alone', start };
 }
 
 function routeOfPlan(
@@ -92,8 +88,8 @@ function routeOfPlan(
   watch: Watch | undefined,
   context: CommandContext,
 ): Route {
-  if (keys.size > 1 && watch !== undefined) throw transactionError();
-  const commit = keys.size > 1 ? planOnSeveralKeys(parts, context) : planOnOneKey([...keys], parts, watch, context);
+  if (keys.size > 1) throw transactionError();
+  const commit = planOnOneKey([...keys], parts, watch, context);
   const start = async (): Promise<Reply> => {
     const committed = await commit.run();
     if (committed === undefined) return NULL_ARRAY;
@@ -114,10 +110,8 @@ function routeOfPlan(
     // The watched key may guard what earlier commands read from other keys.
     (watch !== undefined && !isAtomicDatabase(context.selected)) ||
     calls.some(({ command }) => command.order !== undefined && !command.usesKeys);
-  const writesSeveral = keys.size > 1 && parts.some(({ command }) => command.isWrite);
-  if (calls.some(({ command }) => command.name === 'function'))
-    return { keys: [...keys], order: 'alone', start, writesSeveral };
-  return { keys: [...keys], order: waits ? 'after' : commit.hasPhases ? 'hold' : undefined, start, writesSeveral };
+  if (calls.some(({ command }) => command.name === 'function')) return { keys: [...keys], order: 'alone', start };
+  return { keys: [...keys], order: waits ? 'after' : commit.hasPhases ? 'hold' : undefined, start };
 }
 
 /** Invalid arguments become that command's reply, and the others still run. Adds the command's keys to `keys`. */
@@ -132,10 +126,8 @@ function queuedOf(call: Call, keys: Set<string>, context: CommandContext, librar
       return { parts: [], replyOf: () => command.serve?.(args, context) ?? runWithoutKey(call, context) };
     command.script?.(args, context.local.scripts);
     if (!isAtomicDatabase(context.selected)) command.plain?.(args, context.nowMs);
-    const split = own.length === 1 ? undefined : splitOf(call);
     for (const key of own) keys.add(key);
-    if (split === undefined) return { parts: [call], replyOf: ([reply]) => reply };
-    return { parts: split.parts, replyOf: (replies) => split.join(replies.map(decodedReply)) };
+    return { parts: [call], replyOf: ([reply]) => reply };
   } catch (error) {
     // The other commands count on one that would have worked in Redis.
     if (!(error instanceof RedisError) || isCrossSlot(error)) throw error;
@@ -180,23 +172,6 @@ function planOnOneKey(
     if (watch !== undefined && guard === undefined) return undefined;
     const replies = await planOnKey(key, parts, context, guard).run();
     return replies.length === 0 ? undefined : replies;
-  };
-  return { hasPhases: true, run };
-}
-
-function planOnSeveralKeys(parts: readonly Call[], context: CommandContext): Commit {
-  const needs = parts.map((part) => plainNeedOf([part], context));
-  const firstNeeds = [...indexesByKey(parts, context).values()].map(([first]) => needs[first]);
-  const onlyCounts = needs.every((need) => need === 'nothing' || need === 'presence');
-  if (!onlyCounts && firstNeeds.some((need) => need !== 'nothing')) throw transactionError();
-  if (parts.some(({ command }) => command.group !== 'string' && command.group !== 'keyspace')) throw transactionError();
-  const runOnKey = (key: string, calls: readonly Call[]): Promise<readonly Reply[]> =>
-    plainNeedOf([calls[0]], context) === 'presence'
-      ? readAndRun(key, calls, 'presence', context)
-      : planOnKey(key, calls, context, undefined).run();
-  const run = async (): Promise<readonly Reply[]> => {
-    if (parts.length > KEYS_IN_FLIGHT_MAX) await context.database.pause();
-    return runOnEachKey(parts, context, runOnKey);
   };
   return { hasPhases: true, run };
 }

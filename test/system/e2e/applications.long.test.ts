@@ -36,6 +36,11 @@ test('an application is made, used through every door, limited, restored and rem
     db.atomic().set('k', 'atomic'),
     db.counter('c').add(5n, { consistency: 'quorum' }),
   ]);
+  const unrestricted = new Redis(dev.cluster().redisUrl ?? '');
+  await unrestricted.set('shopping', 'list');
+  await Promise.all([unrestricted.flushdb(), unrestricted.flushall(), memdb('redis FLUSHALL')]);
+  t.is(await unrestricted.get('shopping'), null);
+  unrestricted.disconnect();
   t.is(await redis.get('k'), 'atomic');
   t.is(await memdb('keys --app shop'), 'k\n');
   await memdb('backup --to backups');

@@ -29,15 +29,17 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   await dev.program.printed(new RegExp(`clients of Redis cannot connect to node2: port ${port + 201} is in use\n`));
   const { redisUrl } = dev.cluster();
   const url = redisUrl ?? '';
-  t.true(dev.program.stdout.includes(`\n  redis-cli -u ${url}\n`));
+  t.false(dev.program.stdout.includes(`\n  redis-cli -u ${url}\n`));
   t.true(dev.program.stdout.includes(`\n  redis-cli -u ${url}/16\n`));
-  t.is((await runMemDb(t, ['redis-url'], { directory })).stdout.toString(), `${url}\n`);
+  t.is((await runMemDb(t, ['redis-url'], { directory })).stdout.toString(), `${url}/16\n`);
   t.is((await runMemDb(t, ['redis-url', '--atomic'], { directory })).stdout.toString(), `${url}/16\n`);
+  await runMemDb(t, ['set', 'outside', 'applications'], { directory });
+  t.regex((await runMemDb(t, ['redis-url'], { directory })).stderr, /hold keys outside applications.*--database 0/);
   t.true(url.endsWith(`@127.0.0.1:${port + 200}`));
   const sentinels = (...nodes: number[]) => nodes.map((node) => `127.0.0.1:${port + 299 + node}`);
   t.deepEqual(dev.cluster().sentinel, { name: 'dev', addresses: sentinels(1, 3) });
   const access = JSON.parse(
-    (await runMemDb(t, ['redis-url', '--sentinel', '--json'], { directory })).stdout.toString(),
+    (await runMemDb(t, ['redis-url', '--sentinel', '--atomic', '--json'], { directory })).stdout.toString(),
   );
   const viaSentinel = new Redis(access);
   t.is(await viaSentinel.set('key', 'value'), 'OK');

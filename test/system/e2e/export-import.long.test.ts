@@ -53,7 +53,15 @@ test('arbitrary data survives an export and import unchanged, in every format', 
       .sort()
       .map((line) => JSON.parse(line));
 
-  const redisUrl = await run(from, ['redis-url', '--keys', from.keysFile, '--address', `127.0.0.1:${redisPort}`]);
+  const redisUrl = await run(from, [
+    'redis-url',
+    '--database',
+    '0',
+    '--keys',
+    from.keysFile,
+    '--address',
+    `127.0.0.1:${redisPort}`,
+  ]);
   const redis = new Redis(redisUrl.trim());
   t.teardown(() => redis.disconnect());
   const keys = fc.sample(key, { numRuns: 400 });

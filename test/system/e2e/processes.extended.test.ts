@@ -26,7 +26,7 @@ async function prepareServer(t: Teardown) {
     ask: async (...words: string[]) => (await runMemDb(t, [...words, '--url', url], node)).stdout.toString(),
     http: async (path: string) => await (await fetch(`http://127.0.0.1:${node.port + 100}${path}`)).text(),
     redisUrl: async () =>
-      (await runMemDb(t, ['redis-url', '--config', node.configFile], node)).stdout.toString().trim(),
+      (await runMemDb(t, ['redis-url', '--database', '0', '--config', node.configFile], node)).stdout.toString().trim(),
   };
 }
 

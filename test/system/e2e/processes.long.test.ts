@@ -23,7 +23,9 @@ test('a server of two processes shares its Redis port, restarts a killed process
   const { limits } = await db.admin.status(1);
   t.is(JSON.stringify(limits).includes('"machine"'), process.platform === 'linux');
 
-  const redisUrl = String((await runMemDb(t, ['redis-url', '--config', node.configFile], node)).stdout).trim();
+  const redisUrl = String(
+    (await runMemDb(t, ['redis-url', '--database', '0', '--config', node.configFile], node)).stdout,
+  ).trim();
   const pids = new Set<number>();
   while (pids.size < 2) {
     const redis = new Redis(redisUrl);

@@ -48,7 +48,7 @@ test('a lost cluster comes back from a damaged bucket into one of another size, 
       t.is(code, 0, `${words}: ${stderr}`);
       return `${stdout}`.trim();
     };
-    const url = await run('redis-url');
+    const url = (await run('redis-url', '--database', '0')).replace(/\/0\s*$/, '');
     const programs = DATABASES.map((db) => new Redis(url, { db, enableReadyCheck: false }).on('error', () => {}));
     for (const program of programs) t.teardown(() => program.disconnect());
     const contents = async (): Promise<string[]> =>

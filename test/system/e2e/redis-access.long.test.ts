@@ -42,7 +42,9 @@ test('a changed keys file changes the Redis passwords at once, and ends a runnin
   writeFileSync(node.keysFile, peers.table + app.table);
   await node.program().logged('reloaded');
   t.regex(await ping(node.redisUrl), /^WRONGPASS/);
-  const renewed = (await runMemDb(t, ['redis-url', '--config', node.configFile], node)).stdout.toString().trim();
+  const renewed = (await runMemDb(t, ['redis-url', '--database', '0', '--config', node.configFile], node)).stdout
+    .toString()
+    .trim();
   t.is(await ping(renewed), 'PONG');
   t.is(await ping(renewed.replace('//app:', '//:')), 'PONG', 'a password without a name');
   const { code, stderr } = await watch.ended;
@@ -66,7 +68,9 @@ test('clients connect with rediss:// where the node has a certificate', async (t
     `[redis]\nlisten = "127.0.0.1:${node.port + 200}"\n[tls]\ncert = "${node.directory}/cert.pem"\nkey = "${node.directory}/key.pem"\n`,
   );
   await start(t, node);
-  const url = (await runMemDb(t, ['redis-url', '--config', node.configFile], node)).stdout.toString().trim();
+  const url = (await runMemDb(t, ['redis-url', '--database', '0', '--config', node.configFile], node)).stdout
+    .toString()
+    .trim();
   t.regex(url, /^rediss:/);
   t.is(await ping(url, { tls: { ca: authority.cert } }), 'PONG');
   t.regex(await ping(url), /certificate/);

@@ -16,10 +16,10 @@ export async function startRedisNode(t: Teardown): Promise<RedisNode> {
   const node = await prepare(t);
   appendFileSync(node.configFile, `[redis]\nlisten = "127.0.0.1:${node.port + 200}"\n`);
   let program = await start(t, node);
-  const printed = await runMemDb(t, ['redis-url', '--config', node.configFile], node);
+  const printed = await runMemDb(t, ['redis-url', '--config', node.configFile, '--database', '0'], node);
   return {
     ...node,
-    redisUrl: printed.stdout.toString().trim(),
+    redisUrl: printed.stdout.toString().replace('/0\n', ''),
     program: () => program,
     async restart() {
       program.signal('SIGTERM');

@@ -147,7 +147,7 @@ test('the redis-py client runs common commands and survives a node restart', asy
 const DJANGO = `
 import sys
 from django.conf import settings
-settings.configure(CACHES={'default': {'BACKEND': 'django_redis.cache.RedisCache', 'LOCATION': sys.argv[1] + '/1'}})
+settings.configure(CACHES={'default': {'BACKEND': 'django_redis.cache.RedisCache', 'LOCATION': sys.argv[1] + '/17'}})
 from django.core.cache import cache
 cache.set('user', {'name': 'Ada'}, 60)
 assert cache.get('user') == {'name': 'Ada'} and not cache.add('user', 1) and cache.touch('user', 90)

@@ -1,4 +1,4 @@
-import type { ChangeReply, KeyChange, Message } from '@memdb/protocol';
+import type { ChangeReply, KeyChange, Message, WireApplication } from '@memdb/protocol';
 import type { KeyContent } from '../../../model/apply-change.js';
 import type { DatabaseRange } from '../../../model/database-range.js';
 import type { ScriptSources } from '../../../model/script-sources.js';
@@ -195,6 +195,7 @@ export interface CommandContext extends Scope {
   readonly allDatabases: () => Database;
   /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
+  readonly applications: () => readonly WireApplication[] | Promise<readonly WireApplication[]>;
   readonly estimateKeys: () => KeyEstimate | Promise<KeyEstimate>;
   readonly facts: (database: number, range: DatabaseRange) => InfoSections;
   /** Adds what the replicas of atomic databases know. */

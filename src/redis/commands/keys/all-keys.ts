@@ -1,4 +1,4 @@
-import { byteText, textBytes } from '@memdb/protocol';
+import { byteText, keyPrefixOf, MemDbError, ownerOfDatabase, textBytes, type WireApplication } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../../model/database-prefix.js';
@@ -8,6 +8,7 @@ import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from '.
 import { type Command, command, described, type RowOptions } from '../core/command.js';
 import { type CommandContext, type Database, executeOne, type Fields } from '../core/command-context.js';
 import { crossSlotError, type Scope } from '../core/command-facts.js';
+import { databaseOfKey } from '../core/database-prefix.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../core/glob.js';
 import type { KeySpace } from '../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../core/key-window.js';
@@ -140,7 +141,7 @@ export function flushedDatabases(name: string, { selected, range }: Scope): Fiel
   return range.isAll ? {} : { database: range.first, databases: range.count };
 }
 
-/** Deletes every key that exists when the command begins. */
+/** Deletes every key that exists when the command begins, except those of applications that the sender has not selected. */
 async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: CommandContext): Promise<Reply> {
   checkFlushMode(args);
   context.onFlush(name);
@@ -153,10 +154,30 @@ async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: Com
     // Deleting its root would abort each WATCH of an absent key in the selected atomic database.
     const isOwnRoot = isAtomicDatabase(context.selected) && key === byteText(databaseKeyPrefix(context.selected));
     const reply = isOwnRoot ? plainReply(await executeOne(context.database, '', ['flushdb'], true)) : undefined;
-    if (reply === undefined || reply instanceof RedisError) await database.delete(key);
+    if (reply === undefined || reply instanceof RedisError) await database.delete(key).catch(unlessLock);
   };
-  for await (const keys of database.pages('')) await window.map(keys, remove);
+  const applications = name === 'FLUSHALL' || context.selected === 0 ? await context.applications() : [];
+  for await (const keys of database.pages('')) await window.map(outsideApplications(keys, applications), remove);
   return OK;
+}
+
+/** A held lock refuses its deletion, and stays. */
+function unlessLock(error: unknown): void {
+  if (!(error instanceof MemDbError && error.code === 'wrong-type')) throw error;
+}
+
+/** The stored keys that belong to neither store of any of these applications. */
+export function outsideApplications(
+  keys: readonly string[],
+  applications: readonly WireApplication[],
+): readonly string[] {
+  const prefixes = new Set(applications.map(({ name }) => keyPrefixOf(name)));
+  return keys.filter((key) => {
+    const { database } = databaseOfKey(textBytes(key));
+    return database === 0
+      ? !prefixes.has(key.slice(0, key.indexOf(':') + 1))
+      : ownerOfDatabase(applications, database) === undefined;
+  });
 }
 
 /** Empties each atomic database of the sender in a step of its own. It ends after all of them, also if one has failed. */
@@ -231,8 +252,8 @@ dbsize; ; Counts the keys of this database.
 scan; cursor [MATCH pattern] [COUNT count] [TYPE type]; Lists keys, some at a time.
 keys; pattern; Lists all keys that match.
 randomkey; ; Draws a key of an atomic database.
-flushdb; [ASYNC|SYNC]; Empties this database.
-flushall; [ASYNC|SYNC]; Empties all databases that this connection can select.
+flushdb; [ASYNC|SYNC]; Empties this database. It spares the main stores of applications.
+flushall; [ASYNC|SYNC]; Empties all databases that this connection can select. It spares other applications.
 `;
 
 export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
