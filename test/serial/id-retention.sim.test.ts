@@ -1,5 +1,5 @@
 import test from 'ava';
-import { clientOn, cutOff, pass, withClient } from '../client/support/client-stage.js';
+import { clientOn, cutOff, pass, proposerOf, withClient } from '../client/support/client-stage.js';
 
 const PATIENT = { timeoutMs: 20_000 };
 
@@ -42,18 +42,12 @@ test('a write whose answer was lost is exact after a burst of another client tha
     { ...PATIENT, silentAfterMs: 10_000 },
   ));
 
-test('a burst of adds of which half are refused is exact when its node pauses', (t) =>
+test('a burst of adds of which half are refused is exact when its answers are late', (t) =>
   withClient(
-    {},
+    { hasOneOrder: true },
     async (db, cluster) => {
-      const { world } = cluster;
-      const limiter = db.counter('visitors');
-      const calls = Array.from({ length: 2400 }, () => limiter.tryAdd(1n, { max: 1200n }));
-      await calls[1200];
-      for (const [at, name] of cluster.names.entries()) {
-        world.at(world.nowMs + 250 * at, () => world.pause(name));
-        world.at(world.nowMs + 250 * at + 240, () => world.resume(name));
-      }
+      cluster.world.network.link(await proposerOf(db, cluster, 'key'), 'client').detour(300);
+      const calls = Array.from({ length: 2400 }, () => db.counter('visitors').tryAdd(1n, { max: 1200n }));
       t.is((await Promise.all(calls)).filter(({ added }) => added).length, 1200);
       t.not(db.stats.repeats, 0);
     },

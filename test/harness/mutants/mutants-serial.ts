@@ -119,7 +119,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An operation whose id the key has forgotten is treated as new.',
     workload: 'serial-forgetting',
     file: APPLY,
-    find: 'if (mayBeAppliedAndForgotten(head, operation))',
+    find: 'if (mayBeAppliedAndForgotten(draft, operation))',
     replace: 'if (false)',
   },
   {

@@ -101,7 +101,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     why: 'A write is forwarded to another replica while an earlier one of its connection waits for the first.',
     workload: 'pipelines',
     file: 'dist/src/requests/forwarded-requests.js',
-    find: 'const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;',
+    find: 'const isSameRoute = earlier.member === member && earlier.repeat === undefined && (earlier.operation !== undefined) === isSerial;',
     replace: 'const isSameRoute = true;',
   },
   {
