@@ -84,7 +84,8 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     for (int at = 0; at < answers.size(); at++) {
       Batch.Item item = items.get(at);
       MemDbException error = answers.get(at).error();
-      if (error == null ? item.place.isEarly() : error.code() == ErrorCode.BATCH_TOO_LARGE) {
+      Stamp stamp = answers.get(at).stamp();
+      if (error == null ? isOutOfOrder(item.place, stamp) : error.code() == ErrorCode.BATCH_TOO_LARGE) {
         alone.add(item);
       } else if (error == null) {
         operations.endPlace(item.place, null);
@@ -100,6 +101,11 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     sendSingly(alone);
     if (refusal == null) operations.retire(this);
     else engine.dispatcher.onRefused(this, from, refusal);
+  }
+
+  /** Whether a key must be read again, to keep the order of the calls. */
+  private static boolean isOutOfOrder(Place place, Stamp stamp) {
+    return place.isOverlappingRead() && (place.isEarly() || place.judge(ReadVersion.of(stamp)) != Place.Turn.COUNTS);
   }
 
   @Override

@@ -6,9 +6,7 @@ import java.util.List;
 /** Encodes getMany and setMany, and decodes their replies. */
 final class BatchRequests {
   /** The answer for one key. The value is null for a write, and for an absent key. */
-  record Answer(byte[] value, MemDbException error) {}
-
-  private static final Answer NOTHING = new Answer(null, null);
+  record Answer(byte[] value, Stamp stamp, MemDbException error) {}
 
   private BatchRequests() {}
 
@@ -30,7 +28,7 @@ final class BatchRequests {
     return new Request<>(Wire.SET_MANY, Request.Kind.WRITE, body.finish(), null, frame -> answers(frame, keys.size()));
   }
 
-  private static List<Answer> answers(Frame frame, int asked) {
+  static List<Answer> answers(Frame frame, int asked) {
     BodyReader body = frame.body();
     int count = body.u16();
     body.zeros(2);
@@ -40,11 +38,12 @@ final class BatchRequests {
       long kind = body.u32();
       if (kind > 2) throw new MalformedException("an item of kind " + kind);
       if (kind == 2) {
-        answers.add(new Answer(null, body.error()));
+        answers.add(new Answer(null, null, body.error()));
         continue;
       }
-      body.stamp();
-      answers.add(kind == 0 && frame.opcode() == Wire.GET_MANY ? new Answer(body.bytes(body.u32()), null) : NOTHING);
+      Stamp stamp = body.stamp();
+      byte[] value = kind == 0 && frame.opcode() == Wire.GET_MANY ? body.bytes(body.u32()) : null;
+      answers.add(new Answer(value, stamp, null));
     }
     return body.finish(answers);
   }

@@ -70,6 +70,16 @@ abstract class Call<T> implements Receiver<T> {
     start();
   }
 
+  /** Makes the call in the place of another, which ends in the same moment. */
+  final void startFor(Call<T> outer) {
+    delivery = () -> {
+      if (error == null) outer.succeed(value);
+      else outer.fail(error);
+    };
+    engine.onCallBegun();
+    start();
+  }
+
   /** Aborts a call that {@link #startInside} has made, unless it has ended. */
   final void abortInside() {
     if (!isEnded) abort();

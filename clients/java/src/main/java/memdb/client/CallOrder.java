@@ -13,7 +13,7 @@ import java.util.Map;
  * costs time.
  *
  * <p>Invariant: <b>a call leaves only while every earlier call on its key is on its way or has ended, and no later one
- * is on its way</b>.
+ * is on its way</b>. {@link #depart} asserts it.
  */
 final class CallOrder {
   /** Whether a call that ends has taken effect. */
@@ -39,6 +39,8 @@ final class CallOrder {
     Place lastInDoubt;
     /** The counter of the last plain write that was acknowledged. The later ones are stamped above it. */
     long acknowledgedCounter;
+    /** What the last call has returned; null unless that was a read. */
+    ReadVersion lastRead;
     /** The number and the id's sequence of the latest serial write that has left. */
     private long lastSerialNumber;
     private long lastSerialSequence;
@@ -90,8 +92,14 @@ final class CallOrder {
   /** Notes that a call is sent or queued on a connection. {@code sequence} is that of a serial write's id. */
   void depart(Place call, Link link, long sequence) {
     Line line = call.line;
-    if (line == null || call.link != null) return;
-    call.link = link;
+    if (call.stage != Place.Stage.IN_CLIENT) return;
+    if ((call.earlier != null && call.earlier.link == null) || call.isFollowed()) {
+      throw new IllegalStateException("invariant: a call leaves out of its turn");
+    }
+    call.moveTo(Place.Stage.ON_LINK, link);
+    call.hasFollowed = call.earlier != null;
+    // That answer would be older than the one that this call gets now.
+    if (call.later != null) call.later.heldAnswer = null;
     call.sequence = sequence;
     line.onTheirWay++;
     if (call.kind == Place.Kind.SERIAL && call.number >= line.lastSerialNumber) {
@@ -104,8 +112,7 @@ final class CallOrder {
   /** Notes that a call has left its connection, and may be sent again. */
   void comeBack(Place call) {
     if (call.link == null) return;
-    call.link = null;
-    call.isStranded = false;
+    call.moveTo(Place.Stage.IN_CLIENT, null);
     call.isInFrame = false;
     Line line = call.line;
     line.isDisturbed = --line.onTheirWay != 0;
@@ -152,7 +159,8 @@ final class CallOrder {
     call.line = null;
     call.earlier = null;
     call.later = null;
-    call.link = null;
+    call.moveTo(Place.Stage.ENDED, null);
+    if (call.kind != Place.Kind.READ) line.lastRead = null;
     if (line.first == null) lines.remove(line.hash);
     else wake(line.onTheirWay == 0 ? line.first : later);
     wake(call);
@@ -160,10 +168,11 @@ final class CallOrder {
 
   /** Lets the later reads and adds pass a call that cannot be repeated, since its node has gone silent. */
   void strand(Place call) {
-    if (call.isStranded || call.line == null) return;
-    call.isStranded = true;
-    if (!call.isFirst()) return;
-    for (Place later = call.later; later != null; later = later.later) wake(later);
+    if (call.stage != Place.Stage.ON_LINK || call.kind == Place.Kind.ALONE) return;
+    call.moveTo(Place.Stage.STRANDED, call.link);
+    Place later = call.later;
+    while (later != null && later.stage == Place.Stage.STRANDED) later = later.later;
+    wake(later);
   }
 
   /** Takes the earlier calls out of the line of a plain add that has waited long enough, unless one is a deletion. */
@@ -187,7 +196,7 @@ final class CallOrder {
   }
 
   /** The dispatcher is in the middle of an update when a line changes, so the call leaves at the end of the step. */
-  private void wake(Place place) {
+  void wake(Place place) {
     if (place == null || place.waiting == null) return;
     engine.loop.soon(() -> {
       if (place.waiting != null) engine.dispatcher.onTurn(place.waiting);

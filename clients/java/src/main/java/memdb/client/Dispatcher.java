@@ -8,8 +8,8 @@ import java.util.function.Function;
 /**
  * Decides what happens to an operation between its start and its end: whether it is tried again after a failure, and
  * when it is given up. The rule that nothing here may break: <b>a plain write is sent again only above the bounds of
- * its earlier attempts, whose answers no longer count</b> (docs/design/quorum.md#repeats). Otherwise a late first
- * attempt could hide a newer write of another client.
+ * its earlier attempts, whose answers count only once no attempt can change the key any more</b>
+ * (docs/design/quorum.md#repeats). Otherwise a late attempt could hide a newer write of another client.
  */
 final class Dispatcher {
   private static final Comparator<Operation<?>> IN_CALL_ORDER = Comparator.comparingLong(operation -> operation.number);
@@ -53,6 +53,14 @@ final class Dispatcher {
     }
   }
 
+  /** Whether a request is a plain write that should have an operation id, since its key is known to be serial. */
+  boolean takesId(Request<?> request) {
+    double nowMs = engine.loop.nowMs();
+    if (request.kind() != Request.Kind.WRITE || routes == null || !operations.serialKeys.hasAny(nowMs)) return false;
+    return request.body()[0] == Consistency.QUORUM.level && engine.settings.repeatWrites()
+        && operations.serialKeys.has(routes.hashOf(request.target().name(), false), nowMs);
+  }
+
   /** Routes the parked operations, now that there are routes, or a connection takes requests. */
   void unpark() {
     List<Operation<?>> parked = operations.takeAll(operations.parked);
@@ -62,8 +70,10 @@ final class Dispatcher {
 
   /** The turn of an operation that has waited for earlier calls may have come. */
   void onTurn(Operation<?> operation) {
+    Runnable heldAnswer = operation.waitsAt.heldAnswer;
     operations.leaveQueue(operation);
-    start(operation);
+    if (heldAnswer == null) start(operation);
+    else heldAnswer.run();
   }
 
   /** The cluster has restarted without its data. The calls that wait for others queue anew. */
@@ -90,7 +100,7 @@ final class Dispatcher {
   /** {@code sent} are the operations that awaited replies on the link. Those in its queue were never sent. */
   void onConnectionLost(Link link, List<Operation<?>> sent, MemDbException error) {
     silence.forget(link);
-    takeBack(sent, operations.takeAll(link.queue), operation -> Failures.lostRequest(operation.kind, error));
+    takeBack(link, sent, operations.takeAll(link.queue), error);
   }
 
   /** Takes back from a node that is to be avoided what another node can do. Its connection stays open. */
@@ -108,27 +118,32 @@ final class Dispatcher {
     }
     List<Operation<?>> unsent = avoided.queue.filter(this::hasOtherNode);
     unsent.forEach(operations::leaveQueue);
-    sent.forEach(avoided::abandon);
-    takeBack(sent, unsent, operation -> Failures.silent(avoided.address, operation.kind));
+    takeBack(avoided, sent, unsent, null);
   }
 
   private boolean hasOtherNode(Operation<?> operation) {
-    if (operation.kind == Request.Kind.OWN) return false;
+    if (operation.kind == Request.Kind.OWN || operation.isPinned()) return false;
     Request.Target target = operation.request.target();
     Link other = target == null || target.name() != null ? routes.pick(operation.hash, 0) : routes.find(target, 1);
     return other != null && !other.isAvoided();
   }
 
-  /** Sends again or fails the operations that have left a connection. {@code sent} have no answer. */
-  private void takeBack(
-      List<Operation<?>> sent, List<Operation<?>> unsent, Function<Operation<?>, MemDbException> errorOf) {
+  /**
+   * Sends again or fails the operations that have left a connection. {@code sent} have no answer. If {@code loss} is
+   * null, the connection stays open.
+   */
+  private void takeBack(Link link, List<Operation<?>> sent, List<Operation<?>> unsent, MemDbException loss) {
+    Function<Operation<?>, MemDbException> errorOf = operation ->
+        loss == null ? Failures.silent(link.address, operation.kind) : Failures.lostRequest(operation.kind, loss);
     List<Operation<?>> all = new ArrayList<>(sent);
     all.addAll(unsent);
     all.sort(IN_CALL_ORDER);
     // First all come back, so that none follows another to that connection, and each knows which are in doubt.
     all.forEach(operations::unbind);
     for (Operation<?> operation : sent) {
-      if (operation.window != 0) operations.giveUp(operation);
+      LateReply late = operation.window == 0 ? null : operations.giveUp(operation);
+      if (loss == null) link.abandon(operation, late);
+      else if (late != null) late.onLost();
     }
     for (Operation<?> operation : sent) {
       if (!operation.isRepeatable()) operations.fail(operation, errorOf.apply(operation));
@@ -154,7 +169,7 @@ final class Dispatcher {
       operation.caller.stays++;
     }
     boolean isBounded = operation.window != 0 && Retry.mayRepeat(operation, error);
-    if (isBounded && error.outcome() == Outcome.UNKNOWN) operations.giveUp(operation);
+    if (isBounded && error.outcome() == Outcome.UNKNOWN) operations.giveUp(operation).onLost();
     // Another repeat, or a node's restart, has raised the clocks. The reply has shown how far.
     if (isBounded && code == ErrorCode.CLOCK_AHEAD && engine.session.counter >= operation.terms.bound()) {
       operation.window = Math.min(2 * operation.window, Terms.WINDOW_MAX);
@@ -163,8 +178,16 @@ final class Dispatcher {
       return;
     }
     double delayMs = Retry.delayMs(operation, error, routes == null ? 1 : routes.replicas);
-    if (delayMs == Retry.NEVER) operations.fail(operation, error);
-    else retry(operation, error, delayMs);
+    if (delayMs != Retry.NEVER) {
+      retry(operation, error, delayMs);
+    } else if (operation instanceof SingleOperation<?> write && write.place != null && write.place.attempts != null) {
+      write.place.attempts.onLastError(error);
+      operations.unbind(write);
+      write.onTried(error);
+      start(write);
+    } else {
+      operations.fail(operation, error);
+    }
   }
 
   /** Called at the deadline, at the end of a back-off, and when the node may have gone silent. */
@@ -175,6 +198,10 @@ final class Dispatcher {
     else {
       operation.follow();
       if (operation.waitsAt != null && operation.isPlainAdd()) operations.order.letPass(operation.waitsAt);
+      if (operation instanceof SingleOperation<?> write && write.makesNoMoreAttempts()) {
+        // It could not be sent again anyway, so the later calls on its key need not time out behind it.
+        if (Retry.isTooLate(write, engine.loop.nowMs())) operations.order.end(write.place, CallOrder.Effect.NONE);
+      }
       if (operation.link != null) leaveIfSilent(operation, operation.link);
     }
   }
@@ -192,7 +219,7 @@ final class Dispatcher {
     if (!isQueued && !operation.isRepeatable() && operation.caller == null) {
       operation.places().forEach(operations.order::strand);
     }
-    if (!Retry.mayMove(operation.kind)) return;
+    if (!Retry.mayMove(operation.kind) || operation.isPinned()) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
     if (!goesByOthers && !isStuck && operation.leftLink != null && !operation.leftLink.isSilent) return;
     Link other = routes.any();

@@ -82,6 +82,12 @@ final class Failures {
         error.code(), message, Outcome.UNKNOWN, error.isRetryable(), error.node().orElse(null), error.getCause());
   }
 
+  /** The error of a repeated write whose attempts have all turned out to have had no effect. */
+  static MemDbException notApplied(MemDbException error) {
+    return new MemDbException(error.code(), withoutOutcome(error) + " It had no effect.", Outcome.NOT_APPLIED,
+        error.isRetryable(), error.node().orElse(null), error.getCause());
+  }
+
   /** The message of an error, up to what it says of its outcome. */
   static String withoutOutcome(MemDbException error) {
     return error.getMessage().replaceFirst("(?is)[;:,.] [^;:,.]*(applied|no effect|nothing was|try again).*", ".");

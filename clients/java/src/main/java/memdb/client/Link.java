@@ -29,6 +29,8 @@ final class Link {
   /** A reply that the node owes. The operation is null once its caller has given up. */
   private static final class Owed {
     Operation<?> operation;
+    /** Takes the reply in place of the operation; may be null. */
+    LateReply late;
     final long cost;
 
     Owed(Operation<?> operation, long cost) {
@@ -178,7 +180,10 @@ final class Link {
     operation.sentAtMs = engine.loop.nowMs();
     operation.sentAtCounter = session.counter;
     operation.sentBytes = bytes;
-    if (operation.window != 0) operation.terms = operation.termsOfWrite(session.counter);
+    if (operation.window != 0) {
+      operation.terms = operation.termsOfWrite(session.counter);
+      operation.sentAtWallMs = engine.loop.wallMs();
+    }
     transport.send(new OutgoingFrame(
         request.opcode(), 0, lastCorrelation, deadlineMs, session.counter, session.epoch, body, operation.terms));
     if (engine.dispatcher.routes != null && operation.kind != Request.Kind.OWN) engine.dispatcher.silence.watch(this);
@@ -192,7 +197,14 @@ final class Link {
 
   /** The caller does not wait for the reply any more. */
   void abandon(Operation<?> operation) {
-    owed.get(operation.correlation).operation = null;
+    abandon(operation, null);
+  }
+
+  /** Unless {@code late} is null, it takes the reply. */
+  void abandon(Operation<?> operation, LateReply late) {
+    Owed reply = owed.get(operation.correlation);
+    reply.operation = null;
+    reply.late = late;
     release(operation);
     if (owed.size() - inFlight >= ABANDONED_MAX) {
       String why = ABANDONED_MAX + " requests were never answered";
@@ -224,6 +236,9 @@ final class Link {
     });
     owner.onDraining(this);
     List<Operation<?>> sent = awaited();
+    for (Owed reply : owed.values()) {
+      if (reply.late != null) reply.late.onLost();
+    }
     owed.clear();
     engine.dispatcher.onConnectionLost(this, sent, error);
   }
@@ -291,6 +306,7 @@ final class Link {
     }
     Owed reply = owed.get(frame.correlation());
     if (reply == null) throw new MalformedException("a reply that matches no request");
+    if (reply.late != null) reply.late.onReply(frame, refusalIn(frame));
     if (reply.operation == null) settle(frame, reply);
     else onReply(frame, reply, reply.operation);
   }
@@ -300,9 +316,9 @@ final class Link {
     if (frame.opcode() != operation.request.opcode() || !frame.has(Wire.FLAG_REPLY)) {
       throw new MalformedException("a reply of another kind than the request");
     }
-    boolean metLock = frame.opcode() == Wire.DELETE && frame.has(Wire.FLAG_ABSENT);
-    if (frame.has(Wire.FLAG_ERROR) || metLock) {
-      MemDbException refusal = metLock ? LockRequests.keyHoldsLock() : frame.body().error();
+    if (frame.has(Wire.FLAG_SERIAL)) engine.dispatcher.operations.serialKeys.add(operation.hash, engine.loop.nowMs());
+    MemDbException refusal = refusalIn(frame);
+    if (refusal != null) {
       settle(frame, reply);
       engine.dispatcher.onRefused(operation, this, refusal);
     } else {
@@ -318,6 +334,12 @@ final class Link {
     if (frame.epoch() > engine.session.epoch && frame.opcode() != Wire.TOPOLOGY) engine.connections.refresh(this);
   }
 
+  /** Null if the request has succeeded. */
+  private static MemDbException refusalIn(Frame reply) {
+    if (reply.has(Wire.FLAG_ERROR)) return reply.body().error();
+    return reply.opcode() == Wire.DELETE && reply.has(Wire.FLAG_ABSENT) ? LockRequests.keyHoldsLock() : null;
+  }
+
   private void settle(Frame frame, Owed reply) {
     owed.remove(frame.correlation());
     window.onAnswer(reply.cost, queue.size() > 0);
@@ -331,6 +353,7 @@ final class Link {
 
   private void endWhenIdle() {
     if (state != State.DRAINING || inFlight > 0 || closeTimer.isSet()) return;
+    if (owed.values().stream().anyMatch(reply -> reply.late != null && reply.late.isAwaited())) return;
     transport.end();
     closeTimer.after(CLOSE_MS);
   }

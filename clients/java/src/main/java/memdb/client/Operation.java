@@ -4,7 +4,7 @@ import java.util.List;
 
 /** One operation between its start and its end. The dispatcher moves it; a subclass knows its keys and its caller. */
 abstract class Operation<T> {
-  /** One is WAITING for earlier calls on its key, or for the later write that it ends with. */
+  /** One is WAITING for earlier calls on its key, for its own earlier attempts, or for a write that it ends with. */
   enum State { NEW, QUEUED, SENT, BACKING_OFF, WAITING }
 
   /**
@@ -45,9 +45,10 @@ abstract class Operation<T> {
   Place waitsAt;
   /** Of a plain write: how far an attempt's bound lies above the session's counter; 0 if it is never repeated. */
   long window;
-  /** The terms, the time, the session's counter and the bytes of the attempt that was last sent. */
+  /** The terms, the times, the session's counter and the bytes of the attempt that was last sent. */
   Terms terms = Terms.EMPTY;
   double sentAtMs;
+  long sentAtWallMs;
   long sentAtCounter;
   int sentBytes;
   double deadlineMs;
@@ -121,6 +122,10 @@ abstract class Operation<T> {
   /** Whether a node that it has left was alive. It then gets more time, or it would leave each node in turn. */
   final boolean isMerelySlow() {
     return leftLink != null && !leftLink.isSilent && engine.loop.nowMs() - sentAtMs < timeoutMs / 2.0;
+  }
+
+  final boolean isPinned() {
+    return places().stream().anyMatch(Place::isPinned);
   }
 
   final boolean isHurried() {

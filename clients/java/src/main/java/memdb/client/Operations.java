@@ -12,6 +12,7 @@ final class Operations {
 
   final CallOrder order;
   final SharedReads sharedReads = new SharedReads();
+  final SerialKeys serialKeys = new SerialKeys();
   /** Operations that wait until a node is connected. */
   final OperationList parked = new OperationList();
   /** How many operations there have been. */
@@ -57,7 +58,7 @@ final class Operations {
     }
   }
 
-  private void awaitTurn(Operation<?> operation, Place place) {
+  void awaitTurn(Operation<?> operation, Place place) {
     // One that has waited or was sent before has been counted in once.
     if (operation.state == Operation.State.NEW && queued >= maxQueued) {
       fail(operation, Failures.queueFull(maxQueued));
@@ -77,21 +78,28 @@ final class Operations {
     order.end(place, CallOrder.Effect.NONE);
     write.state = Operation.State.WAITING;
     later.floor = Math.max(later.floor, place.floor);
-    later.since = Math.min(later.since, place.since);
+    later.attempts.coversOthers = true;
     if (later.overwritten == null) later.overwritten = new ArrayList<>();
     if (place.overwritten != null) later.overwritten.addAll(place.overwritten);
     later.overwritten.add(write);
     place.overwritten = null;
   }
 
-  /** Notes that the last attempt of a plain write may have been applied. The next goes above its bound. */
-  void giveUp(Operation<?> write) {
-    for (Place place : write.places()) {
+  /**
+   * Notes that the last attempt of a plain write may have been applied, so that the next goes above its bound. The
+   * caller gives its answer, or the loss of that, to the result.
+   */
+  LateReply giveUp(Operation<?> write) {
+    List<Place> places = write.places();
+    for (Place place : places) {
       order.doubt(place);
       place.floor = Math.max(place.floor, write.terms.bound());
       long below = Math.max(write.sentAtCounter, place.line == null ? 0 : place.line.acknowledgedCounter);
-      place.since = Math.min(place.since, below);
+      if (place.attempts == null) place.attempts = new EarlierAttempts(write.sentAtWallMs);
+      place.attempts.coversOthers |= place.overwritten != null;
+      place.attempts.add(below);
     }
+    return new LateReply(order, places);
   }
 
   /** Takes a call out of its line, and ends the earlier writes that end with it. Both arguments may be null. */

@@ -13,6 +13,16 @@ final class Place {
   /** Whether a later write may have taken effect. OVERWRITTEN: a plain one has, on at least as many replicas. */
   enum Passed { NO, PASSED, OVERWRITTEN }
 
+  /**
+   * Where a call is: IN_CLIENT and ON_LINK lead to each other, and ON_LINK to STRANDED and on to IN_CLIENT. ENDED is
+   * final. When a call gets ON_LINK, so is the call before it, and the call behind it is not. A STRANDED one cannot be
+   * repeated, and its node has gone silent.
+   */
+  enum Stage { IN_CLIENT, ON_LINK, STRANDED, ENDED }
+
+  /** What becomes of the answer to a read; see {@link #judge}. */
+  enum Turn { COUNTS, WAIT, STALE }
+
   final Kind kind;
   /** Grows in the order of the calls. */
   final long number;
@@ -20,14 +30,17 @@ final class Place {
   CallOrder.Line line;
   Place earlier;
   Place later;
-  /** The connection on which the call was sent, or is queued. */
+  /** Only {@link #moveTo} sets these. The link is that on which the call was sent, or is queued. */
+  Stage stage = Stage.IN_CLIENT;
   Link link;
   /** The operation that waits for its turn. */
   Operation<?> waiting;
   /** Whether an attempt was given up that may have been applied, or may yet be. */
   boolean isInDoubt;
-  /** Whether it cannot be repeated, and its node has gone silent. */
-  boolean isStranded;
+  /** Whether it was last sent behind another call. */
+  boolean hasFollowed;
+  /** Of a read whose answer waits for the reads before it: what judges that answer again. */
+  Runnable heldAnswer;
   /** Whether a write that could not wait has followed it, so that it must never be sent again. */
   boolean isSealed;
   /** Whether it has left in the frame of a batch. */
@@ -35,11 +48,12 @@ final class Place {
   /** Of a serial write that has left: the sequence of its id. */
   long sequence;
   Passed passed = Passed.NO;
-  /** The rest is for plain writes. {@code floor} and {@code since} are the {@link Terms} of the next attempt. */
+  /** The rest is for plain writes. {@code floor} is one of the {@link Terms} of the next attempt. */
   byte[] key;
   int level;
   long floor;
-  long since = Terms.NONE;
+  /** Null unless it is in doubt. */
+  EarlierAttempts attempts;
   /** The floor of the write that has overwritten it. */
   long passedAbove;
   /** The earlier writes that end with this one; null if there are none. */
@@ -48,6 +62,40 @@ final class Place {
   Place(Kind kind, long number) {
     this.kind = kind;
     this.number = number;
+  }
+
+  void moveTo(Stage next, Link on) {
+    boolean isLegal = stage != Stage.ENDED && switch (next) {
+      case IN_CLIENT -> stage != Stage.IN_CLIENT;
+      case ON_LINK -> stage == Stage.IN_CLIENT;
+      case STRANDED -> stage == Stage.ON_LINK;
+      case ENDED -> true;
+    };
+    if (!isLegal) throw new IllegalStateException("invariant: a call goes from " + stage + " to " + next);
+    stage = next;
+    link = on;
+  }
+
+  /** Whether this is a read whose answer does not count as it is, since other calls on its key overlap with it. */
+  boolean isOverlappingRead() {
+    return kind == Kind.READ && line != null && (hasFollowed || later != null);
+  }
+
+  /**
+   * Keeps the reads of a key in order, which a node lets overlap. An answer that comes before those of the earlier
+   * reads must WAIT. One that is older than theirs is STALE, and the read is sent again.
+   */
+  Turn judge(ReadVersion version) {
+    if (line == null) return Turn.COUNTS;
+    if (!isSealed && !isFirst()) return Turn.WAIT;
+    if (!isSealed && hasFollowed && line.lastRead != null && version.mayBeOlderThan(line.lastRead)) return Turn.STALE;
+    line.lastRead = version;
+    return Turn.COUNTS;
+  }
+
+  /** Whether it must wait for its node, however slow that is, since it or a call before it cannot be sent again. */
+  boolean isPinned() {
+    return line != null && line.first.isSealed;
   }
 
   boolean isFirst() {
@@ -74,9 +122,12 @@ final class Place {
     return kind == Kind.SERIAL && !isSealed && earlier != null && earlier.kind == Kind.SERIAL && !earlier.isSealed;
   }
 
-  /** Whether a call need not wait, since it would wait for a stranded one. */
+  /** Whether a read or an add need not wait, since all calls before it are stranded. */
   boolean passesStranded() {
-    return (kind == Kind.READ || kind == Kind.COMMUTING) && line.first.isStranded;
+    if (kind != Kind.READ && kind != Kind.COMMUTING) return false;
+    Place place = earlier;
+    while (place != null && place.stage == Stage.STRANDED) place = place.earlier;
+    return earlier != null && place == null;
   }
 
   /**

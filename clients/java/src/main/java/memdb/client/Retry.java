@@ -30,8 +30,12 @@ final class Retry {
 
   /** Whether it is too late for a retry. A write that is unanswered at its deadline would have an unknown outcome. */
   static boolean isTooLate(Operation<?> operation, double atMs) {
+    return atMs >= lastRetryAtMs(operation);
+  }
+
+  static double lastRetryAtMs(Operation<?> operation) {
     double marginMs = operation.kind.acts() ? Math.min(LAST_ANSWER_MS, operation.timeoutMs * LAST_ANSWER_SHARE) : 0;
-    return atMs >= operation.deadlineMs - marginMs;
+    return operation.deadlineMs - marginMs;
   }
 
   /** The delay before the next attempt after this refusal, or NEVER. */

@@ -9,8 +9,9 @@ import java.util.List;
  * is replaced. One that is slow, or whose node is silent, is hedged: it stays open while another goes to the next
  * replica.
  *
- * <p>Invariant: <b>once a retry was sent, the first attempt's result counts only if it was applied</b>. Nodes do not
- * remember that a first attempt failed, so the retry could take effect after the failure was reported to the caller.
+ * <p>Invariant: <b>once a retry was sent, the first attempt's result counts only if it was applied, or if the key
+ * has cancelled the call</b>. Nodes do not remember that a first attempt failed, so the retry could take effect after
+ * the failure was reported to the caller.
  */
 final class SerialCall<T> extends Call<T> {
   /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
@@ -23,6 +24,8 @@ final class SerialCall<T> extends Call<T> {
 
   /** See {@link Operation#isUrgent}. */
   boolean isUrgent;
+  /** Whether it is a plain write, which has an id only because its key is serial. */
+  boolean isPlain;
   /** Its place in {@link CallOrder}, which it keeps from attempt to attempt; null if it has none. */
   Place place;
   /** The sequence number of its id. */
@@ -49,6 +52,10 @@ final class SerialCall<T> extends Call<T> {
   private int copies;
   /** Set once no more attempts are sent: the error for the caller, unless an open attempt still succeeds. */
   private MemDbException failure;
+  /** The first attempt's answer that it has changed nothing, while a retry might still take effect. */
+  private Answer<T> firstAnswer;
+  /** Whether the key has refused a retry for good, so that no attempt can take effect any more. */
+  private boolean isCancelled;
   private boolean isOver;
 
   SerialCall(Engine engine, SerialRequest<T> request, long timeoutMs) {
@@ -88,6 +95,13 @@ final class SerialCall<T> extends Call<T> {
       later(() -> onFailure(error, isLeft || (isFirst && isRepeated)));
     }
 
+    /** It stays open, but is not sent again. */
+    void leave() {
+      isLeft = true;
+      operation.role = Operation.Role.LEFT;
+      operation.place = null;
+    }
+
     boolean isSent() {
       return operation != null && operation.state == Operation.State.SENT;
     }
@@ -117,11 +131,7 @@ final class SerialCall<T> extends Call<T> {
     List<Copy> stuck = open.stream().filter(copy -> !copy.isLeft).toList();
     if (failure != null || stuck.isEmpty()) return;
     if (!stuck.stream().allMatch(copy -> copy.isSent() && copy.operation.link.isAvoided())) return;
-    for (Copy copy : stuck) {
-      copy.isLeft = true;
-      copy.operation.role = Operation.Role.LEFT;
-      copy.operation.place = null;
-    }
+    stuck.forEach(Copy::leave);
     markRepeated();
     sendCopy();
   }
@@ -177,7 +187,7 @@ final class SerialCall<T> extends Call<T> {
       if (copy.operation.state != Operation.State.SENT || copy.operation.attempts != copy.refusals) isDue = false;
       copy.refusals = copy.operation.state == Operation.State.BACKING_OFF ? -1 : copy.operation.attempts;
     }
-    if (isDue && (place == null || place.kind != Place.Kind.SERIAL || place.isFirst())) {
+    if (isDue && (place == null || (!place.isPinned() && (place.kind != Place.Kind.SERIAL || place.isFirst())))) {
       markRepeated();
       sendCopy();
     } else {
@@ -187,6 +197,7 @@ final class SerialCall<T> extends Call<T> {
 
   private void onAnswer(Answer<T> answer, boolean isOvertaken) {
     if (isOvertaken && !answer.isApplied()) {
+      firstAnswer = answer;
       failIfAlone();
       return;
     }
@@ -206,9 +217,24 @@ final class SerialCall<T> extends Call<T> {
     boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN || era != engine.session.era;
     // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
     if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error, true);
+    else if (error.code() == ErrorCode.ABORTED && !isCancelled) onCancelled(error);
     else if (isOvertaken || failure != null) failIfAlone();
     else if (isStale && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) renewId(error);
     else replace(error);
+  }
+
+  /** The call has had no effect, and holds up no later one. An open attempt may still tell why. */
+  private void onCancelled(MemDbException error) {
+    hedge.stop();
+    pause.stop();
+    failure = error;
+    isCancelled = true;
+    if (place != null) engine.dispatcher.operations.order.end(place, CallOrder.Effect.NONE);
+    for (Copy copy : open) {
+      if (copy.isSent()) copy.leave();
+      else if (copy.operation != null) engine.dispatcher.abort(copy.operation);
+    }
+    failIfAlone();
   }
 
   /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
@@ -240,7 +266,12 @@ final class SerialCall<T> extends Call<T> {
   }
 
   private void failIfAlone() {
-    if (failure != null && open.isEmpty()) failWithId(failure, failure.code() == ErrorCode.ABORTED);
+    if (isCancelled && firstAnswer != null) {
+      finish(CallOrder.Effect.NONE);
+      firstAnswer.deliverTo(this);
+    } else if (failure != null && open.isEmpty()) {
+      failWithId(failure, isCancelled);
+    }
   }
 
   /**

@@ -21,6 +21,18 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return onKey(Wire.DELETE, 0, key, Expiry.NEVER, NOTHING, NOTHING, KeyRequests::confirmed);
   }
 
+  /** A plain set or delete, with room for an id. */
+  static <T> SerialRequest<T> of(Request<T> plain) {
+    byte[] body = plain.body();
+    int idAt = 4 + plain.target().name().length + (body[1] == 0 ? 0 : 8);
+    byte[] longer = new byte[body.length + ID_BYTES];
+    System.arraycopy(body, 0, longer, 0, idAt);
+    System.arraycopy(body, idAt, longer, idAt + ID_BYTES, body.length - idAt);
+    longer[0] = (byte) SERIAL;
+    longer[1] |= Wire.OPTION_OPERATION;
+    return new SerialRequest<>(plain.opcode(), plain.target(), longer, idAt, plain.reader());
+  }
+
   /** Null stands for a key without a value. */
   static SerialRequest<CasResult> cas(byte[] key, byte[] expected, byte[] next, Expiry expiry) {
     int options = (expected == null ? 0 : Wire.OPTION_EXPECTED) | (next == null ? Wire.OPTION_DELETES : 0);

@@ -9,6 +9,8 @@ final class SingleOperation<T> extends Operation<T> {
   private final Receiver<T> receiver;
   /** The keys of a batch are counted by the batch. */
   private final boolean isCounted;
+  /** What the last reply to a read has shown; null if that read overlaps with no other call. */
+  private ReadVersion version;
 
   SingleOperation(Engine engine, Request<T> request, long timeoutMs, Receiver<T> receiver) {
     this(engine, request, timeoutMs, receiver, request.kind() != Request.Kind.OWN);
@@ -31,7 +33,7 @@ final class SingleOperation<T> extends Operation<T> {
     }
     hash = routes.hashOf(target.name(), target.isCounter());
     if (kind == Request.Kind.SERIAL && !target.isCounter()) operations.sharedReads.noteSerialWrite(hash);
-    if (role == Role.MAIN && !isUrgent) enter(target);
+    if (role == Role.MAIN && !isUrgent && !makesNoMoreAttempts()) enter(target);
     Place inLine = caller == null ? place : caller.place;
     // Nor may a sealed write count as overwritten, since a read may have missed it.
     if (inLine != null && inLine.isSealed) {
@@ -39,10 +41,13 @@ final class SingleOperation<T> extends Operation<T> {
       return;
     }
     if (place != null && lastError != null && endIfFollowed()) return;
+    if (place != null && place.attempts != null && !needsAttempt(place.attempts)) return;
     // A hedge has no place of its own, but must not pass the later writes either.
     if (caller != null && caller.place != null) {
       long followedUpTo = operations.order.followedUpTo(caller.place, caller.sequence);
-      terms = new Terms(Terms.NONE, 0, Terms.NONE, followedUpTo, caller.place.predecessor());
+      // A bound tells the node that the policy lru may evict the value.
+      long bound = caller.isPlain ? Wire.COUNTER_MAX : Terms.NONE;
+      terms = new Terms(bound, 0, Terms.NONE, followedUpTo, caller.place.predecessor());
     }
     Link usual = routes.pick(hash, target.skip() + skip());
     Link shared = kind == Request.Kind.READ && place.isFirst() ? operations.sharedReads.pick(this, routes) : null;
@@ -61,6 +66,36 @@ final class SingleOperation<T> extends Operation<T> {
     if (caller != null) caller.place = place;
   }
 
+  /** Whether this is a plain write that only waits for the answers to its earlier attempts. */
+  boolean makesNoMoreAttempts() {
+    return place != null && place.attempts != null && place.attempts.error != null;
+  }
+
+  /** Whether a plain write in doubt is to be sent again. If not, it has ended, or waits for its earlier attempts. */
+  private boolean needsAttempt(EarlierAttempts attempts) {
+    // Time limits stand still while the program does, but its write must not appear long after it was made.
+    if (attempts.error == null && engine.loop.wallMs() - attempts.leftAtWallMs > timeoutMs) attempts.error = lastError;
+    EarlierAttempts.Result result = attempts.result();
+    boolean isEnded = place.stage == Place.Stage.ENDED;
+    if (result == EarlierAttempts.Result.NOT_APPLIED) {
+      place.attempts = null;
+      place.isInDoubt = false;
+      if (attempts.error == null || (attempts.isFenced && !isEnded)) return true;
+      operations.fail(this, Failures.notApplied(attempts.error));
+    } else if (result == EarlierAttempts.Result.APPLIED) {
+      succeed(null);
+    } else if (attempts.error == null) {
+      return true;
+    } else if (result == EarlierAttempts.Result.UNKNOWN) {
+      operations.fail(this, attempts.error);
+    } else {
+      operations.awaitTurn(this, place);
+      // The timer then lets the later calls go on.
+      if (!isEnded) timer.at(Retry.lastRetryAtMs(this));
+    }
+    return false;
+  }
+
   /** Keeps a write that is tried again from passing a later one that may have been applied. True if there is one. */
   private boolean endIfFollowed() {
     if (place.kind == Place.Kind.SERIAL && (place.passed == Place.Passed.NO || place.isInDoubt)) return false;
@@ -76,6 +111,7 @@ final class SingleOperation<T> extends Operation<T> {
 
   @Override
   void beforeAnswer(Frame reply) {
+    version = place != null && place.isOverlappingRead() ? ReadVersion.of(reply) : null;
     if (isWrite() && place.later != null) place.line.acknowledgedCounter = reply.body().fork().u53();
   }
 
@@ -84,9 +120,24 @@ final class SingleOperation<T> extends Operation<T> {
     if (place != null && place.isEarly()) {
       operations.unbind(this);
       engine.dispatcher.dispatch(this);
-    } else {
+    } else if (version == null) {
       succeed(answer);
+    } else {
+      answerInTurn(answer);
     }
+  }
+
+  /** Ends a read that overlaps with other calls on its key, or holds its answer, or sends it again. */
+  private void answerInTurn(T answer) {
+    Place.Turn turn = place.judge(version);
+    place.heldAnswer = turn == Place.Turn.WAIT ? () -> answerInTurn(answer) : null;
+    if (turn == Place.Turn.COUNTS) {
+      succeed(answer);
+      return;
+    }
+    operations.unbind(this);
+    if (turn == Place.Turn.WAIT) operations.awaitTurn(this, place);
+    else engine.dispatcher.dispatch(this);
   }
 
   /** A plain write has no answer, so null serves for one that has been overwritten. */
@@ -113,6 +164,7 @@ final class SingleOperation<T> extends Operation<T> {
 
   @Override
   Terms termsOfWrite(long counter) {
-    return new Terms(Math.max(counter, place.floor) + window, place.floor, place.since, 0, 0);
+    long since = place.attempts == null ? Terms.NONE : place.attempts.since;
+    return new Terms(Math.max(counter, place.floor) + window, place.floor, since, 0, 0);
   }
 }

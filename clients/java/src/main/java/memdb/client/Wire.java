@@ -42,6 +42,7 @@ final class Wire {
   static final int FLAG_REPLY = 1;
   static final int FLAG_ERROR = 2;
   static final int FLAG_ABSENT = 4;
+  static final int FLAG_SERIAL = 8;
   static final int FLAG_EXPIRES = 16;
   static final int FLAG_BOUND = 256;
   static final int FLAG_FLOOR = 512;

@@ -21,6 +21,8 @@ class RepeatTest extends WithFakeNodes {
   private static final Terms FIRST = new Terms(FIRST_BOUND, 0, Terms.NONE, 0, 0);
   private static final Terms REPEAT = new Terms(FIRST_BOUND + Terms.WINDOW, FIRST_BOUND, 1000, 0, 0);
 
+  private CompletableFuture<Void> call;
+
   private void connect(UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, 3);
     result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes)))));
@@ -154,7 +156,7 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
-  void aSilentNodeIsLeftWithinATenthOfASecondAndItsLateAnswerDoesNotCount() {
+  void aSilentNodeIsLeftWithinATenthOfASecondAndItsLateAnswerWaitsForTheRepeat() {
     connect();
     node(1).isMute = true;
     CompletableFuture<Void> write = async.set("k", "v");
@@ -178,6 +180,104 @@ class RepeatTest extends WithFakeNodes {
     assertFalse(write.isDone() || cas.isDone());
     repeat.confirm();
     result(write);
+  }
+
+  /** Makes a set whose repeat finds the key changed, and returns its first attempt. */
+  private FakeNode.Asked refuseRepeatOf(Runnable set) {
+    connect();
+    node(1).isMute = true;
+    set.run();
+    FakeNode.Asked first = asked(1);
+    tick(70);
+    write(2, "k=v", REPEAT).refuse(ErrorCode.OPERATION_FORGOTTEN, Outcome.NOT_APPLIED);
+    untilStatistics("the write waits", statistics -> statistics.queued() == 1);
+    return first;
+  }
+
+  @Test
+  void theFirstAttemptDecidesAWriteWhoseRepeatHasFoundItsKeyChanged() {
+    refuseRepeatOf(() -> call = async.set("k", "v")).confirm();
+    result(call);
+    assertEquals(List.of(), List.copyOf(cluster.requests));
+  }
+
+  @Test
+  void suchAWriteBeginsAnewIfItsFirstAttemptHadNoEffect() {
+    refuseRepeatOf(() -> call = async.set("k", "v")).refuse(ErrorCode.CLOCK_AHEAD, Outcome.NOT_APPLIED);
+    FakeNode.Asked anew = asked(2);
+    assertEquals(Terms.NONE, anew.terms().since());
+    anew.confirm();
+    result(call);
+  }
+
+  @Test
+  void suchAWriteEndsAsUnknownIfItsFirstNodeIsLost() {
+    refuseRepeatOf(() -> call = async.set("k", "v")).drop();
+    failure(ErrorCode.OPERATION_FORGOTTEN, Outcome.UNKNOWN, call);
+  }
+
+  @Test
+  void aWriteIsNotSentAgainOnceItsTimeHasPassedByTheWallClock() {
+    connect();
+    CompletableFuture<Void> write = async.set("k", "v");
+    FakeNode.Asked first = asked(1);
+    engine.loop.wallClock = () -> System.currentTimeMillis() + 40_000;
+    first.drop();
+    failure(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN, write);
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void aWriteToAKeyThatAReplyHasShownToBeSerialHasAnId() {
+    connect();
+    CompletableFuture<Void> first = async.set("k", "1");
+    asked(1).reply(Wire.FLAG_SERIAL, new byte[Wire.STAMP_BYTES]);
+    result(first);
+    CompletableFuture<Void> next = async.set("k", "2");
+    asked(1).drop();
+    FakeNode.Asked repeat = asked(2);
+    assertEquals(Consistency.SERIAL.level, repeat.body()[0]);
+    assertTrue((repeat.body()[1] & Wire.OPTION_REPEATED) != 0 && repeat.entry().endsWith("2"));
+    repeat.confirm();
+    result(next);
+  }
+
+  @Test
+  void aFailedCasReturnsFalseAlthoughTheKeyHasCancelledItsRetry() {
+    connect();
+    node(1).isMute = true;
+    CompletableFuture<Boolean> cas = async.cas("k", "old", "new");
+    FakeNode.Asked first = asked(1);
+    tick(70);
+    asked(2).refuse(ErrorCode.ABORTED, Outcome.NOT_APPLIED);
+    first.reply(0, new byte[Wire.STAMP_BYTES + 4]);
+    assertFalse(result(cas));
+  }
+
+  @Test
+  void aReadThatFindsAnOlderVersionThanTheReadBeforeItIsSentAgain() {
+    connect();
+    CompletableFuture<Optional<String>> first = async.get("k", Consistency.ONE);
+    CompletableFuture<Optional<String>> second = async.get("k", Consistency.ONE);
+    FakeNode.Asked slow = asked(1);
+    asked(1).value("old");
+    untilStatistics("the second answer waits", statistics -> statistics.queued() == 1);
+    slow.reply(0, new BodyWriter(Wire.STAMP_BYTES + 1).u64(2).u32(1).u8('n').finish());
+    asked(1).value("n");
+    assertEquals(List.of(Optional.of("n"), Optional.of("n")), List.of(result(first), result(second)));
+  }
+
+  @Test
+  void anAddDoesNotPassTheDeletionOfItsCounterAtASilentNode() {
+    connect();
+    node(1).isMute = true;
+    async.counter("n").delete();
+    async.counter("n").add(5);
+    FakeNode.Asked deletion = asked(1);
+    tick(1000);
+    assertEquals(List.of(), List.copyOf(cluster.requests));
+    deletion.confirm();
+    assertEquals(Wire.COUNTER_ADD, Checks.next(cluster.requests, "the add comes").opcode());
   }
 
   @Test
