@@ -42,11 +42,21 @@ export class CounterRoutes {
     this.#coordinatorsOf = coordinatorsOf;
   }
 
-  /** Returns false if the request must wait for an earlier one of its connection, or for memory. A read has no `amount`. Hot path. */
-  tryBegin(request: Request, amount: CounterAdd | undefined): boolean {
+  /**
+   * Returns false if the request must wait for an earlier one of its connection, or for memory. A read has no `amount`. With
+   * `awaitsSerialAdds` a plain add waits for those too, since their results would count it. Hot path.
+   */
+  tryBegin(request: Request, amount: CounterAdd | undefined, awaitsSerialAdds: boolean): boolean {
     const { self, sets, reach, health, forwarder } = this.#options;
     const { isForwarded, consistency } = request;
     const { hash } = request.keyValue;
+    if (
+      awaitsSerialAdds &&
+      !isForwarded &&
+      isPlainAdd(request.opcode) &&
+      this.#hasSerialWrite(request.target.session, hash)
+    )
+      return false;
     const set = sets.ofHash(hash);
     if (set.coordinates && (isForwarded || !reach.needsRelayAt(consistency, set))) {
       if (!isForwarded && this.#mustWait(request, self)) return false;
@@ -62,7 +72,7 @@ export class CounterRoutes {
 
   /**
    * Adds commute, and a read or deletion finds just those plain adds of its own node that began before it. So on one route a plain add
-   * waits for nothing, and nothing waits for it. Hot path.
+   * waits for none of these, and they do not wait for it. Hot path.
    */
   #mustWait({ opcode, target: { session }, keyValue: { hash } }: Request, member: number): boolean {
     const { self, counters, coordinator, forwarder } = this.#options;
@@ -79,6 +89,17 @@ export class CounterRoutes {
       counters.reads.isInFlight(session, hash, isDeletion) ||
       (!isHere && counters.adds.isInFlight(session, hash))
     );
+  }
+
+  /** Hot path. */
+  #hasSerialWrite(session: object, hash: number): boolean {
+    const { coordinator, forwarder } = this.#options;
+    if (coordinator.isInFlight(session, hash, false, true)) return true;
+    const { inFlight } = forwarder.requests;
+    if (inFlight.size === 0) return false;
+    for (let sent = inFlight.first(saltedHash(session, hash)); sent !== undefined; sent = sent.following)
+      if (sent.operation !== undefined && sent.hash === hash && sent.target?.session === session) return true;
+    return false;
   }
 
   /** The deletion of a register does not count, since the entries are removed by then. Hot path. */

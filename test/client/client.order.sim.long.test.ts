@@ -114,7 +114,12 @@ const OF_COUNTERS: Calls<Client> = {
   'add at all': each((db, name) => db.counter(name).add(2n, ALL)),
   'add at one': each((db, name) => db.counter(name, { ttlMs: 3_600_000 }).add(4n, { consistency: 'one' })),
   'serial add': each((db, name) => db.counter(name).add(8n, SERIAL)),
-  tryAdd: each((db, name) => db.counter(name).tryAdd(16n, { max: 20n })),
+  tryAdd: each((db, name) =>
+    db
+      .counter(name)
+      .tryAdd(16n, { max: 20n })
+      .then(({ added, remaining }) => [added, remaining]),
+  ),
   delete: each((db, name) => db.counter(name).delete()),
 };
 
@@ -152,7 +157,7 @@ staged('a plain add waits for no frozen node, whatever was called before it', { 
     .map((wait, at) => [at % befores.length, wait])
     .filter(([, wait]) => wait !== 'timeout');
   t.true(
-    answered.every(([kind, waitMs]) => waitMs < (kind === 3 ? 200 : 50)),
+    answered.every(([kind, waitMs]) => waitMs < (befores[kind].includes('serial add') ? 200 : 50)),
     `${answered}`,
   );
   t.is(new Set(answered.map(([kind]) => kind)).size, befores.length);

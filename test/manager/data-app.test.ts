@@ -109,11 +109,14 @@ test('an add with an Idempotency-Key counts once, and its retries get the same r
   const app = managerApp({ change });
   const add = (body: string, key = 'once'): Promise<Response> =>
     app.ask('POST', '/v1/kv/visits/add', body, { 'Idempotency-Key': key });
-  const [first, second] = await Promise.all([add('{"amount":5}'), add('{"amount":5}')]);
-  t.deepEqual([await first.text(), await second.text()], ['5', '5']);
+  t.is(await (await add('{"amount":5}')).text(), '5');
+  // Behind a load balancer the repeat has another host.
+  const headers = { Authorization: `Bearer ${DATA_TOKEN}`, 'Idempotency-Key': 'once', 'Content-Length': '12' };
+  const repeat = new Request('http://other/v1/kv/visits/add', { method: 'POST', headers, body: '{"amount":5}' });
+  t.is(await (await app.send(repeat)).text(), '5');
   t.is(await codeOf(await add('{"amount":6}')), '422 idempotency-key-reused');
   t.is(await (await app.ask('POST', '/v1/kv/visits/add')).text(), '6');
-  // A request that was not applied runs again; one with an unknown outcome does not.
+  // A request that was not applied runs again, and one with an unknown outcome is repeated under its id.
   error = new MemDbError('unavailable', 'no majority');
   t.is((await add('{}', 'later')).status, 503);
   const lost = new MemDbError('timeout', 'no answer', { outcome: 'unknown' });
@@ -121,8 +124,7 @@ test('an add with an Idempotency-Key counts once, and its retries get the same r
   t.is((await add('{}', 'lost')).status, 504);
   error = undefined;
   t.is(await (await add('{}', 'later')).text(), '7');
-  t.is((await add('{}', 'lost')).status, 504);
-  t.is(sum, 7n);
+  t.is(await (await add('{}', 'lost')).text(), '8');
 });
 
 test('data routes accept common request variants, and refuse malformed ones with advice', async (t) => {
