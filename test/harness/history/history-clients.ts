@@ -19,7 +19,10 @@ const COUNTER_SHARE = 0.25;
 
 type HistoryRequest = Pick<HistoryLine, 'operation' | 'arguments'>;
 
-/** Sequential clients that run serial operations on a few shared keys, and record the history. */
+/** A plain key gets only `get`, `set` and `delete`, with default options. The others get serial operations. */
+const isPlain = (key: string): boolean => key.startsWith('plain-');
+
+/** Sequential clients that call a few shared keys and counters, and record the history. */
 export class HistoryClients {
   readonly lines: HistoryLine[] = [];
   readonly #clients: readonly Client[];
@@ -96,7 +99,8 @@ export class HistoryClients {
     const nowMs = performance.now();
     if (ended !== undefined && !this.#reused.has(ended)) this.#resting.push({ key: ended, sinceMs: nowMs });
     const oldest = this.#resting.at(0);
-    if (oldest === undefined || nowMs - oldest.sinceMs < REUSED_AFTER_MS) return `key-${this.#names++}`;
+    if (oldest === undefined || nowMs - oldest.sinceMs < REUSED_AFTER_MS)
+      return `${random.pick(['plain', 'key'])}-${this.#names++}`;
     this.#resting.shift();
     this.#reused.add(oldest.key);
     this.#counts.set(oldest.key, 0);
@@ -113,7 +117,7 @@ export class HistoryClients {
   }
 
   #pick(key: string): HistoryRequest {
-    const dice = random.between(0, 1);
+    const dice = random.between(0, isPlain(key) ? 0.55 : 1);
     const value = `v${++this.#values}`;
     if (dice < 0.35) return { operation: 'get', arguments: {} };
     if (dice < 0.5) return { operation: 'set', arguments: { value } };
@@ -147,18 +151,19 @@ export class HistoryClients {
     key: string,
     { operation, arguments: given }: HistoryRequest,
   ): Promise<HistoryLine['result']> {
+    const options = isPlain(key) ? {} : ({ consistency: 'serial' } as const);
     switch (operation) {
       case 'get': {
-        const value = (await client.get(key, { consistency: 'serial' })) ?? null;
+        const value = (await client.get(key, options)) ?? null;
         this.#seen.set(key, value);
         return { value };
       }
       case 'set':
-        await client.set(key, given.value ?? '', { consistency: 'serial' });
+        await client.set(key, given.value ?? '', options);
         this.#seen.set(key, given.value ?? null);
         return null;
       case 'delete':
-        await client.delete(key, { consistency: 'serial' });
+        await client.delete(key, options);
         this.#seen.set(key, null);
         return null;
       default: {

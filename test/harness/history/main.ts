@@ -1,4 +1,4 @@
-/** `npm run history -- --out FILE`: records and checks serial operations on real processes (docs/design/testing.md). */
+/** `npm run history -- --out FILE`: records and checks the calls of clients on real processes (docs/design/testing.md). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { ProgramTeardown } from '../../system/e2e/teardown.js';
@@ -6,19 +6,31 @@ import { checkLines } from './check-lines.js';
 import { decodeHistory, encodeHistory } from './history-line.js';
 import { runHistory } from './run-history.js';
 
-const USAGE = 'npm run history -- --out FILE [--minutes 5] [--nodes 5] [--clients 8], or --check FILE';
+const USAGE =
+  'npm run history -- --out FILE [--minutes 5] [--nodes 5] [--clients 8] [--timeout-ms 1000] [--only-pauses] [--saturate], or --check FILE';
 
 process.exitCode = await main(process.argv.slice(2));
 
 async function main(args: readonly string[]): Promise<number> {
   const text = { type: 'string' } as const;
-  const options = { out: text, check: text, minutes: text, nodes: text, clients: text };
+  const flag = { type: 'boolean' } as const;
+  const options = {
+    out: text,
+    check: text,
+    minutes: text,
+    nodes: text,
+    clients: text,
+    'timeout-ms': text,
+    'only-pauses': flag,
+    saturate: flag,
+  };
   const { values } = parseArgs({ args: [...args], options });
   if (values.check !== undefined) return judge(readFileSync(values.check, 'utf8'));
   const minutes = Number(values.minutes ?? 5);
   const nodes = Number(values.nodes ?? 5);
   const clients = Number(values.clients ?? 8);
-  if (values.out === undefined || !(minutes > 0) || !(nodes >= 1) || !(clients >= 1)) {
+  const timeoutMs = Number(values['timeout-ms'] ?? 1000);
+  if (values.out === undefined || !(timeoutMs >= 1) || !(minutes > 0) || !(nodes >= 1) || !(clients >= 1)) {
     console.error(USAGE);
     return 2;
   }
@@ -28,6 +40,9 @@ async function main(args: readonly string[]): Promise<number> {
       nodes,
       clients,
       milliseconds: minutes * 60_000,
+      timeoutMs,
+      onlyPauses: values['only-pauses'] === true,
+      saturates: values.saturate === true,
     });
     if (uncut !== undefined) console.log(`no links are cut: ${uncut}`);
     console.log(`faults: ${JSON.stringify(faults)}; keys that were purged and used again: ${purgedKeys}`);

@@ -7,8 +7,9 @@ const random = seededRandom('nemesis');
 /** Ranges for the pause between two faults, and for the duration of one. */
 const PAUSE_MS = [200, 1500] as const;
 const LASTS_MS = [300, 2500] as const;
+const SHORT_PAUSE_MS = [50, 500] as const;
 
-type Fault = 'kill' | 'kill-two' | 'pause' | 'cut' | 'one-way-cut' | 'isolate';
+type Fault = 'kill' | 'kill-two' | 'pause' | 'short-pause' | 'cut' | 'one-way-cut' | 'isolate';
 
 /** Injects random faults into real processes, one at a time: kill -9, SIGSTOP, one-way and two-way link cuts. */
 export class Nemesis {
@@ -16,10 +17,12 @@ export class Nemesis {
   readonly injected: Record<string, number> = {};
   readonly #cluster: RealCluster;
   readonly #network: TestNetwork | undefined;
+  readonly #onlyPauses: boolean;
   #isStopping = false;
 
   /** Links are cut only if there is a `network` (of network namespaces). */
-  constructor(cluster: RealCluster, network: TestNetwork | undefined) {
+  constructor(cluster: RealCluster, network: TestNetwork | undefined, onlyPauses: boolean) {
+    this.#onlyPauses = onlyPauses;
     this.#cluster = cluster;
     this.#network = network;
   }
@@ -29,9 +32,9 @@ export class Nemesis {
     while (!this.#isStopping) {
       await sleep(random.between(...PAUSE_MS));
       if (this.#isStopping) return;
-      const faults: Fault[] = ['kill', 'kill-two', 'pause'];
+      const faults: Fault[] = ['kill', 'kill-two', 'pause', 'short-pause'];
       if (this.#network !== undefined) faults.push('cut', 'one-way-cut', 'isolate');
-      const fault = random.pick(faults);
+      const fault = this.#onlyPauses ? 'short-pause' : random.pick(faults);
       this.injected[fault] = (this.injected[fault] ?? 0) + 1;
       await this.#inject(fault);
     }
@@ -55,8 +58,9 @@ export class Nemesis {
         return;
       }
       case 'pause':
+      case 'short-pause':
         this.#cluster.node(one).program.signal('SIGSTOP');
-        await sleep(random.between(...LASTS_MS));
+        await sleep(fault === 'pause' ? random.between(...LASTS_MS) : random.between(...SHORT_PAUSE_MS));
         this.#cluster.node(one).program.signal('SIGCONT');
         return;
       case 'cut':

@@ -1,4 +1,6 @@
+import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
 import type { Teardown } from '../../system/e2e/teardown.js';
 import { deadlineMs, within } from '../../system/fault/events.js';
 import { problemOf } from '../../system/fault/machine.js';
@@ -21,6 +23,10 @@ export interface HistoryOptions {
   readonly milliseconds: number;
   readonly operationsMin?: number;
   readonly timeoutMs?: number;
+  /** Whether the only faults are pauses of 50 to 500 ms. */
+  readonly onlyPauses?: boolean;
+  /** Whether two threads for each core spin beside the nodes. */
+  readonly saturates?: boolean;
 }
 
 export interface History {
@@ -32,7 +38,7 @@ export interface History {
   readonly uncut: string | undefined;
 }
 
-/** Records a history of serial operations by real clients on real processes, under random faults. */
+/** Records a history of calls by real clients on real processes, under random faults. */
 export async function runHistory(teardown: Teardown, options: HistoryOptions): Promise<History> {
   const uncut = problemOf('root') ?? problemOf('namespaces');
   const network = uncut === undefined ? new TestNetwork(teardown, options.nodes) : undefined;
@@ -42,7 +48,12 @@ export async function runHistory(teardown: Teardown, options: HistoryOptions): P
   const { timeoutMs = 1000 } = options;
   const clients = await Promise.all(Array.from({ length: options.clients }, () => cluster.connect({ timeoutMs })));
   const load = new HistoryClients(clients);
-  const nemesis = new Nemesis(cluster, network);
+  const nemesis = new Nemesis(cluster, network, options.onlyPauses === true);
+  const spinners = Array.from(
+    { length: options.saturates === true ? 2 * availableParallelism() : 0 },
+    () => new Worker('for (;;);', { eval: true }),
+  );
+  for (const spinner of spinners) spinner.unref();
   const trouble = nemesis.run();
   await sleep(options.milliseconds);
   const { operationsMin = 0 } = options;
@@ -50,6 +61,7 @@ export async function runHistory(teardown: Teardown, options: HistoryOptions): P
   await within(deadlineMs, hasShown, () => `${operationsMin} operations and a fault; ${load.count('ok')} so far`);
   nemesis.stop();
   await trouble;
+  await Promise.all(spinners.map((spinner) => spinner.terminate()));
   await sleep(CALM_MS);
   await load.stop();
   return { lines: load.lines, faults: nemesis.injected, purgedKeys: load.purgedKeys, uncut };
