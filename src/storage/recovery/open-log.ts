@@ -5,7 +5,7 @@ import type { StoreOptions } from '../log/options.js';
 import { COMPACTED_ID_FIRST } from '../log/segment-header.js';
 import { SEGMENT_OVERHEAD_BYTES } from '../log/segment-sizes.js';
 import { SegmentTable } from '../log/segment-table.js';
-import { throwIfPromisesWereLost } from './lost-promises.js';
+import { throwIfPromisesWereLost } from './old-data/lost-promises.js';
 import { type RecoveredLog, recoverLog } from './recovery.js';
 
 /** Largest allowed segment size. The log can address 16 GiB, which is 16 segments of this size. */

@@ -1,8 +1,8 @@
 import { readCounter, viewOf } from '@memdb/protocol';
-import { isPaxosRecordKind, kindOf, recordCounter, recordKindLength } from '../../model/record.js';
-import type { KeyDirectory } from '../index/key-directory.js';
-import { LOG_DIRECTORY } from '../log/segment-header.js';
-import { StorageError } from '../log/storage-error.js';
+import { isPaxosRecordKind, kindOf, recordCounter, recordKindLength } from '../../../model/record.js';
+import type { KeyDirectory } from '../../index/key-directory.js';
+import { LOG_DIRECTORY } from '../../log/segment-header.js';
+import { StorageError } from '../../log/storage-error.js';
 
 /**
  * Name prefix of the meta records in which earlier releases listed, per partition, the keys whose Paxos promises were
