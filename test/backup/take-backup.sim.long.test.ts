@@ -1,4 +1,5 @@
 import { type Client, createClient, MemDbError } from '@memdb/client';
+import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { copyName, MANIFEST_FILE } from '../../src/backup/backup-manifest.js';
 import { DirectoryStore } from '../../src/backup/history/directory-store.js';
@@ -311,7 +312,8 @@ test('overwriting all keys during a backup causes no refusals or evictions', asy
             const chunk = await read(segment, offset);
             const count = node === 1 ? Math.ceil(chunk.length / 1000) : 0;
             const entries = Array.from({ length: count }, (): [string, string] => [`k${written++ % keys}`, value]);
-            for (const { error } of await db.setMany(entries, { timeoutMs: 200 })) if (error !== undefined) refused++;
+            for (const { error } of await resultsOf(db.setMany(entries, { timeoutMs: 200 })))
+              if (error !== undefined) refused++;
             return chunk;
           };
           return snapshot;

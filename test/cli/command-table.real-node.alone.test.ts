@@ -79,6 +79,10 @@ test.serial('memdb delete --prefix counts, asks, and deletes nothing without a y
   t.deepEqual([refused.code, await redis.ask('DBSIZE')], [1, 4]);
   t.regex((await memdb('delete --prefix old:', answering('y'))).text, /^deleted 3 keys/);
   t.deepEqual(await redis.ask('KEYS *'), ['older']);
+  await redis.ask('MSET t#:acme#:user a t#:acme-eu#:user b');
+  for (const prefix of ['t#:acme', 't'])
+    t.regex((await memdb(`delete --prefix ${prefix} --yes`)).errors, /ends inside a part/);
+  t.is(await redis.ask('DEL t#:acme#:user t#:acme-eu#:user'), 2);
 });
 
 test.serial('memdb usage and memdb top name the largest and the hottest key, as text', async (t) => {

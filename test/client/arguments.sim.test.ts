@@ -1,6 +1,6 @@
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { all, failureOf, withClient } from './support/client-stage.js';
+import { all, commandIn, cutOff, failureOf, withClient } from './support/client-stage.js';
 
 /** An argument that only JavaScript lets through. */
 const slip = (argument: unknown): never => argument as never;
@@ -42,4 +42,36 @@ test('malformed arguments are refused in every kind of database, and change noth
     await refuses(/by prefix/, () => client.watch(slip({ key: 'k' })));
     await refuses(/options are an object/, () => client.admin.kill(1, slip(true)));
     await refuses(/options are an object/, () => connect('', slip(5000)));
+  }));
+
+test("a client's default consistency fails no call, and the limits of a handle hold for its calls", (t) =>
+  withClient(
+    {},
+    async (db, cluster) => {
+      t.true(await db.cas('k', undefined, 'v'));
+      t.deepEqual(await all(db.keys()), ['k']);
+      cutOff(cluster, 'client');
+      const limits = { timeoutMs: 50 };
+      const beganAtMs = cluster.world.nowMs;
+      const counter = db.counter('c', limits);
+      const calls = [
+        counter.add(1n),
+        counter.get(),
+        counter.tryAdd(1n, { max: 1n }),
+        db.election('e', limits).campaign('v'),
+      ];
+      for (const failure of await Promise.all(calls.map(failureOf))) t.regex(failure, /^timeout/);
+      t.true(cluster.world.nowMs - beganAtMs < 1000);
+    },
+    { consistency: 'all' },
+  ));
+
+test('an atomic database has its own limit for keys', (t) =>
+  withClient({ valueBytesMax: 20_000 }, async (db) => {
+    const key = 'k'.repeat(16_384);
+    t.regex(await failureOf(db.set(key, 'v')), /^key-too-large/);
+    await db.atomic().set(key, 'v');
+    t.regex(await failureOf(db.atomic().set(`${key}k`, 'v')), /^key-too-large/);
+    t.is(await commandIn(db, 16, 'set', 'k'.repeat(20_000), 'v'), '+OK\r\n');
+    t.regex(await commandIn(db, 16, 'set', 'k'.repeat(20_001), 'v'), /limits.max_value/);
   }));

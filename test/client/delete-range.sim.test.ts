@@ -74,7 +74,9 @@ staged('deleteRange takes keys with parts by whole parts, and by bounds of their
     ] as const)
       await t.throwsAsync(database.deleteRange(options), { code: 'bad-request', message });
     t.is(await database.deleteRange({ prefix, end: keyOf('acme', days[1]) }), 1);
+    const lock = await db.lock(keyOf('acme', 'lock'));
     t.is(await database.deleteRange({ prefix }), 2);
+    await lock.release();
     t.is((await keysOf(database)).length, 3);
   }
 });

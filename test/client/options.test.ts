@@ -61,3 +61,15 @@ test('an undefined option of connect leaves the setting of the URL in force', as
   const url = `memdb://id:${'A'.repeat(43)}@127.0.0.1:${(server.address() as AddressInfo).port}/?tls=true`;
   await t.throwsAsync(connect(url, { tls: undefined, connectTimeoutMs: 60_000 } as object), { code: 'tls-failed' });
 });
+
+test('a signal ends the wait of connect', async (t) => {
+  const stopper = new AbortController();
+  const server = createServer((socket) => {
+    socket.on('error', () => {}).resume();
+    stopper.abort();
+  }).listen(0, '127.0.0.1');
+  t.teardown(() => server.close());
+  await once(server, 'listening');
+  const url = `memdb://id:${'A'.repeat(43)}@127.0.0.1:${(server.address() as AddressInfo).port}/`;
+  await t.throwsAsync(connect(url, { signal: stopper.signal, connectTimeoutMs: 60_000 }), { code: 'aborted' });
+});

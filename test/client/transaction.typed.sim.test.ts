@@ -29,7 +29,7 @@ staged(
     await data.set('deleted', '7', { expiresAt });
     await data.transaction(async (tx) => {
       const counts = tx.json<number>();
-      counts.set('set', 5, { expiresAt });
+      await counts.set('set', 5, { expiresAt });
       counts.delete('deleted');
       await Promise.all([
         ...['set', 'set', 'deleted'].map((key) => counts.update(key, next)),

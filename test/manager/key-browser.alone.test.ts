@@ -66,6 +66,10 @@ for (const database of [0, 3, 16]) {
       { database, key: 'ab:1', type: 'string', bytes: 4, expiresAt },
     ]);
 
+    await redis.ask('SET t#:acme-eu#:user x');
+    for (const prefix of ['t%23:acme', 't'])
+      t.is((await api.call('DELETE', `/prefixes/${prefix}${query}`)).status, 400);
+    t.is(await redis.ask('DEL t#:acme-eu#:user'), 1);
     for (const method of ['GET', 'DELETE']) {
       const steps = await pagesOf(method, `/prefixes/a*${query}`);
       t.is(

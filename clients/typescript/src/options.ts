@@ -1,6 +1,6 @@
 import type { Address } from './ports.js';
 
-/** A key of 1 to 4,096 bytes (the node's `limits.max_key` allows up to 16,384). Strings are stored as UTF-8. */
+/** A key of 1 to 4,096 bytes (the node's `limits.max_key` allows up to 16,384, as every atomic database does). Strings are stored as UTF-8. */
 export type Key = string | Uint8Array;
 /** A value, possibly empty, of up to 8 MiB by default (`limits.max_value`). Strings are stored as UTF-8. */
 export type Value = string | Uint8Array;
@@ -173,7 +173,7 @@ export interface SetOptions extends WriteOptions {
    * nodes. Without it the value never expires, even if it replaces one that would have.
    */
   readonly ttlMs?: number;
-  /** When the value expires, instead of `ttlMs`: any time after 1970. A time in the past expires it at once. */
+  /** When the value expires, instead of `ttlMs`: any time after 1970. A time in the past expires it at once, but Unix seconds taken for milliseconds are refused. */
   readonly expiresAt?: Date | undefined;
 }
 

@@ -1,4 +1,5 @@
-import { deleteKey, deleteKeys } from '@memdb/client/tools';
+import { checkDeletedParts, deleteKey, deleteKeys } from '@memdb/client/tools';
+import { byteText } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
@@ -50,8 +51,10 @@ async function deletePrefix(place: Place, prefix: string, options: DeleteOptions
   const progress = makeProgressPrinter(context);
   const keysText = (count: number): string =>
     `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)} in ${place.text}`;
+  const checkKey = checkDeletedParts({ prefix: byteText(Buffer.from(prefix)), ends: [] });
   let counted = 0;
   for await (const names of pages()) {
+    for (const name of names) checkKey?.(byteText(name));
     counted += names.length;
     progress(`counted ${counted} keys so far`);
   }

@@ -128,5 +128,3 @@ export function checkedOptions<Options extends object>(options: Options): Option
   const shown = typeof options === 'string' ? JSON.stringify(options) : String(options);
   throw badArgument(`options are an object, such as { ttlMs: 60_000 }, not ${shown}.`);
 }
-
-export const checkOptionNames: (options: object) => void = checkedOptions;

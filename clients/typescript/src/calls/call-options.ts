@@ -6,13 +6,13 @@ import { checkedOptions } from './arguments.js';
 interface CallRules {
   /** The options that the call takes besides `timeoutMs` and `signal`. */
   readonly names: readonly string[];
-  /** The values of `consistency` that promise more than the call does. */
-  readonly unmet?: readonly ConsistencyLevel[];
+  /** If the call has no choice of consistency: the levels that it meets anyway. */
+  readonly met?: readonly ConsistencyLevel[];
 }
 
 const EXPIRY = ['ttlMs', 'expiresAt'] as const;
-const NOT_ALL = ['all'] as const;
-const ONLY_QUORUM = ['all', 'serial'] as const;
+const UP_TO_QUORUM = ['one', 'quorum'] as const;
+const UP_TO_SERIAL = [...UP_TO_QUORUM, 'serial'] as const;
 
 const OF_CONNECT: Readonly<Record<Exclude<keyof ConnectOptions, keyof OperationOptions> | 'ports', true>> = {
   consistency: true,
@@ -56,28 +56,28 @@ export type CallKind =
   | 'this call';
 
 const RULES: Readonly<Record<CallKind, CallRules>> = {
-  connect: { names: Object.keys(OF_CONNECT) },
   'a read': { names: ['consistency'] },
-  quorumGet: { names: ['replies', 'consistency'], unmet: ONLY_QUORUM },
+  quorumGet: { names: ['replies', 'consistency'], met: UP_TO_QUORUM },
   'a set': { names: ['consistency', ...EXPIRY] },
   'a deletion': { names: ['consistency'] },
-  'a conditional write': { names: [...EXPIRY, 'consistency'], unmet: NOT_ALL },
-  change: { names: ['consistency'], unmet: NOT_ALL },
-  'a call on a collection': { names: ['consistency'], unmet: NOT_ALL },
-  'a transaction': { names: ['consistency'], unmet: NOT_ALL },
-  'a listing': { names: ['prefix', 'consistency'], unmet: ONLY_QUORUM },
+  'a conditional write': { names: [...EXPIRY, 'consistency'], met: UP_TO_SERIAL },
+  change: { names: ['consistency'], met: UP_TO_SERIAL },
+  'a call on a collection': { names: ['consistency'], met: UP_TO_SERIAL },
+  'a transaction': { names: ['consistency'], met: UP_TO_SERIAL },
+  'a listing': { names: ['prefix', 'consistency'], met: UP_TO_QUORUM },
   entries: { names: ['prefix', 'cursor', 'consistency'] },
   'a range': {
     names: ['prefix', 'start', 'end', 'reverse', 'limit', 'cursor', 'delimiter', 'values', 'consistency'],
-    unmet: ONLY_QUORUM,
+    met: UP_TO_QUORUM,
   },
   deleteRange: { names: ['prefix', 'start', 'end', 'consistency'] },
-  'a watch': { names: ['prefix', 'from', 'counters', 'collections', 'consistency'], unmet: ONLY_QUORUM },
+  'a watch': { names: ['prefix', 'from', 'counters', 'collections', 'consistency'], met: UP_TO_QUORUM },
   'db.counter': { names: ['consistency', ...EXPIRY] },
   'an add to a counter': { names: ['consistency'] },
-  tryAdd: { names: ['max', 'consistency'], unmet: NOT_ALL },
-  'a lock': { names: ['leaseMs', 'consistency'], unmet: NOT_ALL },
+  tryAdd: { names: ['max', 'consistency'], met: UP_TO_SERIAL },
+  'a lock': { names: ['leaseMs', 'consistency'], met: UP_TO_SERIAL },
   'this call': { names: [] },
+  connect: { names: Object.keys(OF_CONNECT) },
 };
 
 const ALL_NAMES: readonly string[] = [
@@ -90,13 +90,13 @@ const ALL_NAMES: readonly string[] = [
  */
 export function checkOptions(call: CallKind, options: object | undefined): void {
   if (options === undefined) return;
-  const { names, unmet } = RULES[call];
+  const { names, met } = RULES[call];
   for (const name in checkedOptions(options)) {
     if (name !== 'timeoutMs' && name !== 'signal' && !names.includes(name) && options[name as never] !== undefined)
       throw badArgument(refusalOf(call, name));
   }
   const { consistency }: ClientOptions = options;
-  if (consistency !== undefined && unmet?.includes(consistency))
+  if (consistency !== undefined && met?.includes(consistency) === false)
     throw badArgument(`${call} cannot give the consistency '${consistency}'. ${CONSISTENCY_ADVICE}`);
 }
 
@@ -151,6 +151,6 @@ function refusalOf(call: CallKind, name: string): string {
     return `${call} does not take the option ${name}. ${ADVICE.get(name) ?? `It takes ${taken}.`}`;
   const [, advice] = FOREIGN_OPTIONS.find(([foreign]) => foreign.test(name)) ?? [];
   if (advice !== undefined) return `there is no option ${name}; ${advice}.`;
-  const meant = nearest(name, ALL_NAMES);
+  const meant = nearest(name, [...RULES[call].names, ...ALL_NAMES]);
   return `there is no option ${name}; ${meant === undefined ? `known are ${taken}` : `did you mean ${meant}?`}`;
 }

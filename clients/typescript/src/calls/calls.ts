@@ -66,7 +66,6 @@ const BEGUN: unique symbol = Symbol('begun');
 export class Calls {
   /** The client's default consistency level, encoded as in the wire protocol. */
   readonly level: number;
-  readonly ignored: { readonly warnOf: typeof checkOptions } = { warnOf: checkOptions };
   readonly prefix: KeyPrefix;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;

@@ -246,7 +246,7 @@ function formatOperationId(id: OperationId, { namespace, key, isConditional }: S
 
 /** Parses an error's `operationId` string into id, namespace and key. Throws MemDbError if it is malformed. */
 export function parseOperationId(text: string): OperationReference {
-  const bytes = Buffer.from(text, 'base64url');
+  const bytes = Buffer.from(String(text), 'base64url');
   const kind = bytes[OPERATION_ID_BYTES] ?? 0;
   const namespace = kind & ~CONDITIONAL_FLAG;
   const isSound = bytes.length > ID_HEADER_BYTES && namespace <= Namespace.counter;

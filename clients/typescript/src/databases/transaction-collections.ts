@@ -114,7 +114,7 @@ function readingCommands(access: CollectionAccess): Commands {
   };
   return {
     query,
-    createSeries: () => query,
+    createSeries: (options) => (command, read) => query(command, read, options),
     execute: (command, read, options) => {
       checkCollectionOptions(options);
       return pop(access, command).then(read);

@@ -87,6 +87,7 @@ export class Election {
    */
   leader(options: WaitOptions = {}): Promise<string | undefined> {
     return new Promise((resolve, onError) => {
+      checkOptions('this call', options);
       const onLeader = (ticket: Ticket | undefined): void => {
         observer.stop();
         resolve(leaderOf(ticket));
@@ -105,6 +106,7 @@ export class Election {
    * @example for await (const address of db.election('billing').observe()) console.log(address ?? 'no leader');
    */
   observe(options: WaitOptions = {}): AsyncIterableIterator<string | undefined, undefined> {
+    checkOptions('this call', options);
     return new Leaders(this.#locks, this.#key, withLimitsOf(this.#options, options));
   }
 }

@@ -3,6 +3,7 @@
 export { sendCommands } from '../calls/send-commands.js';
 export { ATTEMPT, type AttemptOption } from '../calls/serial-operation.js';
 export { resultsOf } from '../databases/many-keys.js';
+export { checkDeletedParts } from '../databases/ranges/deleted-parts.js';
 export { cursorOfWholeNames } from '../databases/ranges/range-cursor.js';
 export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from './activity.js';
 export type { MissingNode } from './ask-nodes.js';

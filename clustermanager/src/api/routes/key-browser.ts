@@ -1,5 +1,6 @@
 import type { z } from '@hono/zod-openapi';
 import {
+  checkDeletedParts,
   clusterLocks,
   deleteKeys,
   describeKeys,
@@ -10,6 +11,7 @@ import {
   readKeyPage,
   runOnKey,
 } from '@memdb/client/tools';
+import { byteText } from '@memdb/protocol';
 import { Owners } from '../../cluster/owners.js';
 import { markLock, type ShownValue, showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
@@ -140,7 +142,12 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const query = request.req.valid('query');
     const { database, name: prefix } = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX };
-    const counted = await walkKeys(context, { database, prefix }, step);
+    const counted = await walkKeys(
+      context,
+      { database, prefix },
+      step,
+      guarded(prefix, (names) => names.length),
+    );
     if (database !== 0 || query.cursor !== undefined) return request.json(counted, 200);
     const { locks } = await clusterLocks(context.link.open, prefix, REPORT_TIMEOUT);
     return request.json({ ...counted, ...(locks.length > 0 && { hasLocks: true as const }) }, 200);
@@ -151,7 +158,12 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const { database, name: prefix } = place;
     const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS };
     const act = (): Promise<object> =>
-      walkKeys(context, { database, prefix }, step, (names) => deleteKeys(dataLink(context).open, database, names));
+      walkKeys(
+        context,
+        { database, prefix },
+        step,
+        guarded(prefix, (names) => deleteKeys(dataLink(context).open, database, names)),
+      );
     return (await runAction(request, context, { name: 'delete prefix', fields: auditPlace(place), act })) as never;
   });
   api.openapi(listElementsRoute, async (request) => {
@@ -228,6 +240,15 @@ async function walkKeys(
     cursor = page.cursor;
   } while (cursor !== undefined && keys < keysMax && context.world.monotonicMs() < endMs);
   return { keys, cursor: cursor ?? null };
+}
+
+/** A visit to the keys of a prefix that is to be deleted. It throws MemDbError if the prefix ends inside a part of a key. */
+function guarded<Result>(prefix: Uint8Array, visit: (names: readonly Uint8Array[]) => Result): typeof visit {
+  const checkKey = checkDeletedParts({ prefix: byteText(prefix), ends: [] });
+  return (names) => {
+    for (const name of names) checkKey?.(byteText(name));
+    return visit(names);
+  };
 }
 
 function showElement(bytes: Uint8Array): ShownValue {

@@ -89,14 +89,14 @@ export class LibraryTransactions extends Incidents {
     const transfer = { id: `t${++this.#moments}`, from, to, amount: 1 + random.below(3) };
     const flaw = isLast ? 'none' : random.pick(['regret', 'too-long', ...Array(14).fill('none')]);
     return this.#record(program, transfer, async (tx) => {
-      const [length, balances, received] = await this.#bankOf(program, tx);
+      const [length, balances] = await this.#bankOf(program, tx);
       this.#store(tx, NAMES[from], balances[from] - transfer.amount);
       this.#store(tx, NAMES[to], balances[to] + transfer.amount);
       if (flaw === 'too-long')
         tx.set(NAMES[to], `${balances[to] + transfer.amount}`.padEnd(this.context.options.valueBytesMax + 1));
       tx.set(`entry${length}`, transfer.id);
       tx.set('length', `${length + 1}`);
-      if (to === 0) tx.set('received', `${received + 1}`);
+      if (to === 0) await tx.json<number>().update('received', (count = 0) => count + 1);
       if (flaw === 'regret') throw REGRET;
       return this.#bankOf(program, tx);
     });

@@ -35,12 +35,16 @@ final class Arguments {
     return milliseconds("period", period, 1000, Duration.ofDays(366).toMillis());
   }
 
+  /** Refuses a time in early 1970 that would be a likely one as Unix seconds. The value would vanish at once. */
+  static Instant deadline(Instant deadline) {
+    long seconds = given("deadline", deadline).getEpochSecond();
+    if (seconds < 1_000_000 || seconds >= 10_000_000) return deadline;
+    throw Failures.badArgument("The expiry " + deadline + " is Unix seconds taken for milliseconds.");
+  }
+
   /** Unix milliseconds. A fraction is rounded up, so that no value expires early. */
   static long deadlineMs(Instant deadline) {
-    if (given("deadline", deadline).getEpochSecond() >= 1_000_000 && deadline.getEpochSecond() < 10_000_000) {
-      throw Failures.badArgument("The expiry " + deadline + " is Unix seconds taken for milliseconds.");
-    }
-    if (deadline.isAfter(Instant.EPOCH)
+    if (deadline(deadline).isAfter(Instant.EPOCH)
         && !deadline.isAfter(Instant.ofEpochMilli(Wire.DEADLINE_MS_MAX))) {
       return deadline.plusNanos(999_999).toEpochMilli();
     }

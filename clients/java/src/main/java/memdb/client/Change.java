@@ -129,7 +129,7 @@ public final class Change {
 
   /** The value expires at this moment. */
   public Change expireAt(Instant deadline) {
-    if (Arguments.given("deadline", deadline).isBefore(Instant.ofEpochMilli(1))
+    if (Arguments.deadline(deadline).isBefore(Instant.ofEpochMilli(1))
         || deadline.isAfter(Instant.ofEpochMilli(Wire.COUNTER_MAX))) {
       throw Failures.badArgument(deadline + " is no deadline that a node takes; neverExpire() lets a value stay.");
     }
