@@ -2,7 +2,7 @@ import type { Client, Lock } from '@memdb/client';
 import { breakLock } from '@memdb/client/tools';
 import test from 'ava';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
-import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+import { all, clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 
 const LEASE = { leaseMs: 1000 };
 
@@ -186,6 +186,16 @@ test('no write or deletion ends a lock, and a copy of its value is data', (t) =>
     t.deepEqual([await other.tryLock('order:1'), await held.renew()], [undefined, true]);
     await held.release();
     await t.notThrowsAsync(other.set('order:1', 'data'));
+  }));
+
+test('no eviction ends a lock', (t) =>
+  withClient({ nodes: 1, eviction: 'allkeys-lru', entriesMax: 20 }, async (db, cluster) => {
+    const held = await db.lock('a', { leaseMs: 600_000 });
+    for (let at = 0; at < 200; at++) await db.set(`k${at}`, 'v');
+    await pass(cluster, 1000);
+    const evictions = cluster.ports('n1').telemetry.metric('evictions_total');
+    t.is((await all(db.keys())).length, 201 - (evictions ?? 0), 'the lock is not even chosen');
+    t.true(await held.renew());
   }));
 
 test('a deletion that meets a dead lock which no node times starts its timing', (t) =>

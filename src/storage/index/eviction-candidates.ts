@@ -3,6 +3,7 @@ import { RecordKind } from '../../model/record.js';
 import { hasPlainValue, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
+import { looksLikeLock } from './changed-locks.js';
 import { databaseOfRecord, holdsHiddenKey } from './key-census.js';
 import type { KeyDirectory } from './key-directory.js';
 
@@ -83,7 +84,11 @@ export class EvictionCandidates {
         kind === RecordKind.serial
           ? (this.includesSerial || hasPlainValue(kind, view, offset)) && isEvictable(view, offset)
           : kind === RecordKind.value;
-      if (!isOfKind || applications.ownerOfRecord(view, offset)?.isSpared === true) {
+      if (
+        !isOfKind ||
+        looksLikeLock(kind, view, offset) ||
+        applications.ownerOfRecord(view, offset)?.isSpared === true
+      ) {
         index.markNotEvictable(partition);
         continue;
       }

@@ -94,6 +94,14 @@ test('memdb lock runs a command under a lock, passes on its exit code and signal
     await holder.printed(ALL_RUN);
     t.regex((await run(['delete', 'c'])).stderr, /holds a lock/);
     t.regex((await run(['delete', '--prefix', 'c', '--yes'])).stdout, /deleted 0 keys.*held locks stay: 1/);
+    const redis = (...words: string[]) => run(['redis', '--database', '0', '--timeout', '60s', ...words]);
+    t.like(await redis('FLUSHDB'), { code: 0 });
+    for (const words of [
+      ['DEL', 'c'],
+      ['SET', 'c', 'v'],
+      ['MSET', 'c', 'v'],
+    ])
+      t.like(await redis(...words), { code: 1 });
     t.like(await lock(['c', '--break']), { code: 0 });
     t.is((await holder.ended).code, 1);
     t.regex(holder.stderr, /the command was ended.*The lock is lost/);

@@ -1,85 +1,71 @@
 import { randomUUID } from 'node:crypto';
-import { connect } from '@memdb/client';
-import { resultsOf } from '@memdb/client/tools';
+import { symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect, keyOf, type MemDbError, prefixOf } from '@memdb/client';
 import test from 'ava';
 import { startCluster } from '../../../src/cli/testing.js';
-import { deadlineMs, hold } from './events.js';
+import { read } from '../../docs/repository-files.js';
+import { block } from '../e2e/guide-blocks.js';
+import { Program, repository, runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
 
-const [USERS, EVENTS_PER_CALL, WRITERS] = [5000, 500, 4];
-const EVENT_TTL_MS: number = 30 * 86_400_000;
-const [MAX, WINDOW_MS, CALLERS] = [5n, 1000, 20];
-/** The ranges and the limiter go on for so long in the full application. */
-const FULL_MS = 5000;
+const PATIENT = { timeoutMs: 30_000, connectTimeoutMs: 60_000 };
+const SESSION = { ttlMs: 30 * 60_000 };
+const MADE_UP_SESSIONS = 15_000;
 
-test("the guide's events and limiter hold until their application is full, with a node dead", async (t) => {
-  t.timeout(20 * deadlineMs);
-  const cluster = await startCluster({ nodes: 3 });
-  t.teardown(() => cluster.stop());
-  const { clientUrl } = await cluster.createApp('shop', { memory: '64MiB' });
-  await using db = await connect(clientUrl, { timeoutMs: deadlineMs, connectTimeoutMs: deadlineMs });
-  await cluster.kill(2);
+/** The programs of the guide's page, with what it says that they print. */
+const RECIPES = [...read('docs/guide/recipes.md').matchAll(/^```js\n(\/\/ (\S+)\n.*?)```\s+```text\n(.*?)```/gms)].map(
+  ([, program, file, output]) => ({ program, file, output }),
+);
 
-  const counts = { events: 0, ranges: 0, tryAdds: 0 };
-  const newest = new Map<number, string>();
-  const admitted = new Map<number, bigint>();
-  let [begun, isOver] = [0, false];
-  const record = async (): Promise<boolean> => {
-    const events = Array.from({ length: EVENTS_PER_CALL }, () => {
-      const user = begun % USERS;
-      return { user, key: `event:user${user}:${new Date(1.8e12 + 1000 * begun++).toISOString()}:${randomUUID()}` };
-    });
-    const results = await resultsOf(
-      db.setMany(
-        events.map(({ key }) => [key, 'ordered']),
-        { ttlMs: EVENT_TTL_MS },
-      ),
-    );
-    for (const [at, { user, key }] of events.entries()) {
-      const { error } = results[at];
-      if (error !== undefined && error.code !== 'memory-full') throw error;
-      if (error === undefined && key > (newest.get(user) ?? '')) newest.set(user, key);
-      counts.events += Number(error === undefined);
-    }
-    return results.every(({ error }) => error === undefined);
-  };
-  const readLatest = async (): Promise<void> => {
-    const user = counts.ranges++ % EVENTS_PER_CALL;
-    const least = newest.get(user) ?? '';
-    const { value } = await db.range({ prefix: `event:user${user}:`, reverse: true, limit: 2 }).next();
-    if ((value?.key ?? '') < least) t.fail(`the latest event is ${value?.key}, and not ${least}`);
-  };
-  const logIn = async (): Promise<void> => {
-    const window = Math.floor(Date.now() / WINDOW_MS);
-    const logins = db.counter('logins:ada', { expiresAt: new Date((window + 1) * WINDOW_MS) });
-    const { added } = await logins.tryAdd(1n, { max: MAX });
-    admitted.set(window, (admitted.get(window) ?? 0n) + BigInt(added));
-    counts.tryAdds++;
-  };
-  const repeat = async (call: () => Promise<void>): Promise<void> => {
-    while (!isOver) await call().then(() => hold(5));
-  };
-  const fill = async (): Promise<void> => {
-    await Promise.all(
-      Array.from({ length: WRITERS }, async () => {
-        while (await record());
-      }),
-    );
-    const before = { ...counts };
-    await hold(FULL_MS);
-    t.true(counts.ranges > before.ranges && counts.tryAdds > before.tryAdds);
-  };
-  await Promise.all([
-    fill().finally(() => {
-      isOver = true;
-    }),
-    repeat(readLatest),
-    ...Array.from({ length: CALLERS }, () => repeat(logIn)),
-  ]);
-  t.log(`${JSON.stringify(counts)}; the windows admitted ${[...admitted.values()]}`);
-  t.true(counts.events > 400_000);
-  t.deepEqual(
-    [...admitted].filter(([, count]) => count > MAX),
-    [],
+const isFull = (write: Promise<unknown>): Promise<boolean> =>
+  write.then(
+    () => false,
+    (error: MemDbError) => error.code === 'memory-full' || Promise.reject(error),
   );
-  t.true([...admitted.values()].slice(-3).includes(MAX));
+
+test("the guide's recipes work or change nothing in a full application with a dead node, and a job makes room", async (t) => {
+  await using cluster = await startCluster({ nodes: 3 });
+  const { clientUrl, redisUrl } = await cluster.createApp('shop', { memory: '1MiB' });
+  await using db = await connect(clientUrl, PATIENT);
+  const directory = temporaryDirectory(t);
+  symlinkSync(join(repository, 'node_modules'), join(directory, 'node_modules'));
+  writeFileSync(join(directory, 'db.mjs'), block('guide/first-program#connect', -1));
+  const environment = { MEMDB_URL: `${clientUrl}&timeout=30000`, REDIS_URL: redisUrl };
+  const run = ({ program, file }: (typeof RECIPES)[number]) => {
+    writeFileSync(join(directory, file), program);
+    return new Program(t, file, [], { directory, environment }).ended;
+  };
+  const userOf = async (id: string) => (await db.change(`session:${id}`, { if: 'present', expiry: SESSION })).before;
+  t.true(RECIPES.length >= 9);
+
+  await db.set('session:known', 'grace', SESSION);
+  await cluster.kill(3);
+  for (let done = 0; done < MADE_UP_SESSIONS; done += 250) {
+    const users = await Promise.all(Array.from({ length: 250 }, () => userOf(randomUUID())));
+    t.deepEqual(new Set(users), new Set([undefined]));
+  }
+  let events = 0;
+  while (!(await isFull(db.set(keyOf('old', events), 'x'.repeat(8000))))) events++;
+  t.true(events > 120, `only ${events} events fit after the lookups`);
+
+  for (const recipe of RECIPES) {
+    const { code, stdout, stderr } = await run(recipe);
+    if (recipe.file === 'leader.mjs') t.deepEqual([code, `${stdout}`], [0, recipe.output], stderr);
+    else t.regex(stderr, /memory-full|OOM/, recipe.file);
+  }
+  t.deepEqual([await userOf('known'), await userOf('made-up')], ['grace', undefined]);
+  const job = /memdb (.*) -- echo/.exec(block('guide/recipes#a-scheduled-job', -1))?.[1].split(' ') ?? [];
+  const operator = { MEMDB_URL: cluster.adminUrl, MEMDB_AUTH_KEYS_FILE: join(cluster.directory, 'keys.toml') };
+  const startJob = () => runMemDb(t, [...job, '--timeout', '30s', '--', 'true'], { directory, environment: operator });
+  const starts = [...(await Promise.all([startJob(), startJob()])), await startJob()];
+  t.deepEqual(starts.map(({ code }) => code).sort(), [0, 3, 3]);
+
+  const lockName = keyOf('old', 'retention');
+  await using lock = await db.lock(lockName, { leaseMs: 60_000 });
+  t.is(await db.deleteRange({ prefix: prefixOf('old') }), events);
+  t.deepEqual([await db.tryLock(lockName), await lock.renew()], [undefined, true]);
+  for (const recipe of RECIPES) {
+    const { code, stdout, stderr } = await run(recipe);
+    t.deepEqual([code, `${stdout}`], [0, recipe.output], `${recipe.file}: ${stderr}`);
+  }
 });
