@@ -59,7 +59,7 @@ export const statusSchema = z.looseObject({
   purgeBlock: z.object({ ...forecastSchema.partial().shape, later: z.array(forecastSchema).optional() }).optional(),
   applications: z.custom<ApplicationsReport>().optional(),
   lag: z.custom<LagReport>().optional(),
-  keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),
+  keysFile: z.object({ digest: z.string() }).optional(),
   encryption: z.object({ key: z.string(), isLastBackupEncrypted: z.boolean() }).optional(),
   findings: z.object({ problems: z.array(z.string()), warnings: z.array(z.string()) }).optional(),
   hungSyncSeconds: z.number().optional(),
