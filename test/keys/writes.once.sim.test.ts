@@ -118,19 +118,25 @@ for (const isSerial of [false, true])
     t.deepEqual([finalValue(), outcomesOf(x)], ['y', ['done']]);
   });
 
-test('the repeat of a write that was seen and overwritten changes nothing', (t) => {
-  const { cluster, session, overwrite, finalValue } = stage(3);
-  const since = session.to('n1').counter;
-  session.set('n1', 'key', 'x');
-  t.is(overwrite('n3'), undefined);
-  const writes = cluster.node('n2').replication?.writes as { write: (request: Request, ...rest: never[]) => void };
-  const write = writes.write.bind(writes);
-  writes.write = (request, ...rest) => {
-    Object.assign(request.terms, { since, bound: 2 ** 30 });
-    write(request, ...rest);
-  };
-  t.deepEqual([session.set('n2', 'key', 'x').error?.outcome, finalValue()], ['unknown', 'y']);
-});
+for (const isOverwritten of [true, false])
+  test(`the repeat of a write that was seen${isOverwritten ? ' and overwritten' : ''} changes nothing`, (t) => {
+    const { cluster, session, overwrite, finalValue } = stage(3);
+    const since = session.to('n1').counter;
+    session.set('n1', 'key', 'x');
+    if (isOverwritten) t.is(overwrite('n3'), undefined);
+    const { counter } = session.get('n3', 'key');
+    const writes = cluster.node('n2').replication?.writes as { write: (request: Request, ...rest: never[]) => void };
+    const write = writes.write.bind(writes);
+    writes.write = (request, ...rest) => {
+      Object.assign(request.terms, { since, bound: 2 ** 30 });
+      write(request, ...rest);
+    };
+    t.deepEqual(
+      [session.set('n2', 'key', 'x').error?.outcome, finalValue()],
+      isOverwritten ? ['unknown', 'y'] : [undefined, 'x'],
+    );
+    t.is(session.get('n3', 'key').counter, counter);
+  });
 
 test('the reads of a key that is written all the time are answered, and leave it plain', (t) => {
   const { world, cluster, session, wait } = stage(3);

@@ -49,8 +49,8 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     why: 'A serial key takes a repeat although it has changed since the first attempt.',
     workload: 'late-copies',
     file: 'dist/src/serial/apply.js',
-    find: 'stampCounter > terms.since &&',
-    replace: 'false &&',
+    find: 'stampCounter <= terms.since',
+    replace: 'true',
   },
   {
     name: 'serial-repeat-passes-follower',

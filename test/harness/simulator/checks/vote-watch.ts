@@ -91,7 +91,9 @@ export class VoteWatch {
     if (proposal.hasRoot === true || !this.isDecided(key, proposal)) return;
     const known = this.#decided.get(text) ?? stamp;
     this.#decided.set(text, known);
-    if (orderOf(known, stamp) !== 0) {
+    // The repeat of a plain write renews the expiry of the value that it finds.
+    const mayBeRenewed = proposal.isPlainValue === true && proposal.expiresAtMs !== 0;
+    if (orderOf(known, stamp) !== 0 && !mayBeRenewed) {
       this.#broken.add(`${text} was written twice, @${stampText(known)} and @${stampText(stamp)}`, key);
     }
     if (this.#void.has(text)) this.#broken.add(`${text} is decided, and was answered as not applied`, key);

@@ -63,6 +63,8 @@ class Run extends ClientRun {
 
   async #writeAfterwards(db: Client, key: string): Promise<void> {
     await this.settle(db.set(key, 'repeated'));
+    // This write may be repeated too, which needs a client that has seen the key's last change.
+    await this.settle(this.#other.get(key));
     await this.settle(this.#other.set(key, 'later'));
     await this.#expect(key, 'later');
   }
