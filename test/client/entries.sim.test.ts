@@ -9,13 +9,16 @@ for (const number of [0, 3, 16])
     const found: [string, string][] = [];
     let cursor: string | undefined;
     do {
-      const listing = database.entries({ prefix: 'k', cursor });
+      const listing = database.entries({ prefix: 'k', cursor, skipCollections: true });
       for await (const { key, value } of listing) if (found.push([key, value]) % 400 === 0) break;
       cursor = listing.cursor;
       await database.delete(found[found.length - 1][0]);
       if (cursor !== undefined) t.throws(() => database.entries({ prefix: 'o', cursor }), { code: 'bad-request' });
     } while (cursor !== undefined);
     t.is(found.sort().join(), pairs.sort().join());
+    const strict = database.entries({ prefix: 'kl' });
+    await t.throwsAsync(strict.next(), { code: 'wrong-type', message: /"klist" holds a collection/ });
+    t.like(await strict.next(), { done: true });
     t.deepEqual(await all(db.entries({ prefix: 'o' })), number === 0 ? [{ key: 'other', value: 'x' }] : []);
   });
 

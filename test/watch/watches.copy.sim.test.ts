@@ -70,3 +70,36 @@ test('a collection is not called deleted, and a value that it has replaced leave
     await pass(cluster, 100);
     t.deepEqual(kinds, ['delete flag:testers', 'collection flag:testers', 'collection flag:regions']);
   }));
+
+for (const database of [0, 16])
+  test(`a watch from now on database ${database} reports what is written after the call, however late it is read`, (t) =>
+    withClient({}, async (db, cluster) => {
+      const keys = db.database(database);
+      await keys.set('flag:earlier', 'on', { consistency: database === 0 ? 'all' : 'quorum' });
+      for (let round = 0; round < 3; round++) {
+        const watch = keys.watch({ prefix: 'flag:', from: 'now' });
+        const names = ['set', 'cas', 'many'].map((call) => `flag:${call}${round}`);
+        await Promise.all([
+          keys.set(names[0], '1'),
+          keys.cas(names[1], undefined, '1'),
+          keys.setMany([[names[2], '1']]),
+        ]);
+        await pass(cluster, 100);
+        const { copy, kinds } = follow(watch);
+        await pass(cluster, 100);
+        t.deepEqual([kinds[0], [...copy.keys()].sort()], ['synced', names.sort()]);
+        await watch.return();
+      }
+    }));
+
+test('a watch from now that no node answers in time lets other calls go on, and begins with a gap', (t) =>
+  withClient({}, async (db, cluster) => {
+    await db.set('flag:sale', 'on', { consistency: 'all' });
+    for (const node of ['n1', 'n2']) cluster.crash(node);
+    await pass(cluster, 3000);
+    const { kinds } = follow(flagsOf(db, 'now'));
+    t.is(await db.get('flag:sale', { consistency: 'one', timeoutMs: 30_000 }), 'on');
+    cluster.start(['n1', 'n2']);
+    await pass(cluster, 5000);
+    t.deepEqual(kinds.slice(0, 3), ['gap', 'put flag:sale', 'synced']);
+  }));

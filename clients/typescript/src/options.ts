@@ -130,6 +130,8 @@ export interface KeysOptions extends OperationOptions {
 export interface EntriesOptions extends KeysOptions, ReadOptions {
   /** The `cursor` of an earlier listing with the same prefix, after whose last entry this one goes on. */
   readonly cursor?: string | null | undefined;
+  /** Leaves out collections, which have no value. By default each fails its step with `wrong-type`. */
+  readonly skipCollections?: boolean | undefined;
 }
 
 /** The options of one handle of a counter. By default its adds count for ever. Its limits are the default of its calls. */
@@ -147,7 +149,8 @@ export interface WatchOptions {
   readonly prefix?: Key | undefined;
   /**
    * Where the watch begins. An event's `token` resumes after that event. `'start'`, the default, first delivers a
-   * `gap`, a `put` for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
+   * `gap`, a `put` for every existing key, and `synced`. `'now'` delivers only `synced` before the changes
+   * after this call, for which the client's later calls wait a moment.
    */
   readonly from?: string | null | undefined;
   /**
@@ -157,8 +160,8 @@ export interface WatchOptions {
    */
   readonly counters?: boolean | undefined;
   /**
-   * Reports a written collection or stream as a `put` that has `collection` and no `value`. By default it is a
-   * `delete`, so that every `put` has a value.
+   * Reports a written collection or stream as a `put` that has `collection` and no `value`. By default its
+   * kind is `collection`, so that every `put` has a value.
    */
   readonly collections?: boolean | undefined;
   /** The watch fails when no node has answered for this many milliseconds. Default: it retries forever. */

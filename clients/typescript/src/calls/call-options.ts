@@ -65,7 +65,7 @@ const RULES: Readonly<Record<CallKind, CallRules>> = {
   'a call on a collection': { names: ['consistency'], met: UP_TO_SERIAL },
   'a transaction': { names: ['consistency'], met: UP_TO_SERIAL },
   'a listing': { names: ['prefix', 'consistency'], met: UP_TO_QUORUM },
-  entries: { names: ['prefix', 'cursor', 'consistency'] },
+  entries: { names: ['prefix', 'cursor', 'skipCollections', 'consistency'] },
   'a range': {
     names: ['prefix', 'start', 'end', 'reverse', 'limit', 'cursor', 'delimiter', 'values', 'consistency'],
     met: UP_TO_QUORUM,

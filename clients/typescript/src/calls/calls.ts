@@ -285,6 +285,10 @@ export class Calls {
     }
   }
 
+  holdLaterCalls(): () => void {
+    return this.#dispatcher.holdLaterCalls();
+  }
+
   /** Whether a write with these options has consistency `serial`, and so goes through Paxos. */
   isSerial(options: ReadOptions | undefined): boolean {
     return (options?.consistency ?? this.#settings.consistency) === 'serial';

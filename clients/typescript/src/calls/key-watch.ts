@@ -19,6 +19,9 @@ const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
 const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
+/** An option for gateways, whose other calls have nothing to do with the watch: with `from: 'now'` they do not wait for it. */
+export const HOLDS_NO_CALLS: unique symbol = Symbol('holds no calls');
+
 /**
  * An async iterator over changes of keys, returned by `db.watch`. It fetches more events only when the program has
  * consumed the previous ones, so a slow consumer costs no memory, here or on a node. If a node fails, it uses another.
@@ -51,7 +54,10 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
   #lastNextCall: Promise<unknown> = Promise.resolve();
 
-  /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
+  /** The failure of the first poll of a watch from `now`, until `next()` throws it. */
+  #earlyFailure: unknown;
+
+  /** Only a program's watch from `now` contacts the cluster at once. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, source: WatchSource, lane?: Lane) {
     checkOptions('a watch', options);
     const { from, counters = false, collections = false, signal, timeoutMs } = options;
@@ -68,6 +74,25 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     this.#signal = signal;
     this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
     this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
+    if (this.#token === 'now' && lane === undefined && signal?.aborted !== true)
+      this.#lastNextCall = this.#takePlace(HOLDS_NO_CALLS in options ? undefined : calls.holdLaterCalls());
+  }
+
+  /** Asks where the logs end. If that takes too long, or fails, the moment of the call is lost, and the watch begins with a gap. */
+  async #takePlace(releaseCalls: (() => void) | undefined): Promise<void> {
+    const { clock } = this.#ports;
+    const lostMs = clock.monotonicMs() + this.#calls.timeoutOf(undefined) / 2;
+    const giveUp = (): void => {
+      this.#state.beginWithGap();
+      releaseCalls?.();
+    };
+    try {
+      await this.#fetchEvents(() => clock.monotonicMs() >= lostMs && giveUp());
+      releaseCalls?.();
+    } catch (error) {
+      this.#earlyFailure = error;
+      giveUp();
+    }
   }
 
   /**
@@ -138,19 +163,22 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     this.#index = 0;
   }
 
-  async #fetchEvents(): Promise<void> {
+  async #fetchEvents(onRetry?: () => void): Promise<void> {
+    const failure = this.#earlyFailure;
+    this.#earlyFailure = undefined;
     this.#dropReply();
+    if (failure !== undefined) throw failure;
     const stop = (): void => this.#stopper.abort();
     this.#signal?.addEventListener('abort', stop);
     try {
-      this.#events = await this.#poll();
+      this.#events = await this.#poll(onRetry);
     } finally {
       this.#signal?.removeEventListener('abort', stop);
     }
   }
 
   /** Polls one node after another until one answers, or the watch is stopped. */
-  async #poll(): Promise<WatchNews[]> {
+  async #poll(onRetry: (() => void) | undefined): Promise<WatchNews[]> {
     const { clock, timers, random } = this.#ports;
     const { signal } = this.#stopper;
     const endMs = clock.monotonicMs() + this.#timeoutMs;
@@ -169,6 +197,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
         const pauseMs = backoffMs(failures, BACKOFF_FIRST_MS, BACKOFF_MAX_MS, random);
         if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw withCall(error, 'watch', undefined);
         this.#partition++;
+        onRetry?.();
         await pause(timers, pauseMs, signal);
       }
     }

@@ -1,4 +1,4 @@
-import { BodyWriter, keyHash, viewOf } from '@memdb/protocol';
+import { BodyWriter, keyHash, MemDbError, viewOf } from '@memdb/protocol';
 import { checkedOptions, prefixOf } from '../calls/arguments.js';
 import type { FetchPage } from '../calls/scan.js';
 import { Scan } from '../calls/scan.js';
@@ -6,7 +6,7 @@ import type { EntriesOptions } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
-import { runCall } from '../request/tracing.js';
+import { runCall, withCall } from '../request/tracing.js';
 import type { KeyCalls } from './key-calls.js';
 
 /** A key and its value, as text. */
@@ -21,6 +21,9 @@ interface Named {
   readonly place: () => Uint8Array;
 }
 
+/** A key that exists. A collection has no value. */
+type Found = Named & { readonly value: string | undefined };
+
 /** Fetches the keys from a place on, which is empty at the start. Throws ProtocolError for a malformed one. */
 export type ListNames = FetchPage<Named, Uint8Array>;
 
@@ -33,9 +36,10 @@ const CHECK_BYTES = 4;
 
 /** An async iterator over keys with their values, returned by `entries`. After an error, `next()` continues where it stopped. */
 export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
-  readonly #scan: Scan<Named & Pick<KeyEntry, 'value'>, Unread>;
+  readonly #scan: Scan<Found, Unread>;
   /** Ties a cursor to its database and prefix. */
   readonly #seed: number;
+  readonly #skipsCollections: boolean;
   #place: (() => Uint8Array) | undefined;
   #keysPerRead = KEYS_PER_READ_FIRST;
 
@@ -45,7 +49,9 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
     list: ListNames,
     options: EntriesOptions,
   ) {
-    const { prefix: _, cursor, ...ofReads } = checkedOptions(options);
+    const { prefix: _, cursor, skipCollections = false, ...ofReads } = checkedOptions(options);
+    if (typeof skipCollections !== 'boolean') throw badArgument('skipCollections is true or false.');
+    this.#skipsCollections = skipCollections;
     this.#seed = checkOf(prefixOf(options), database.number);
     const start = this.#placeOf(cursor ?? '');
     this.#place = () => start;
@@ -75,18 +81,18 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
   async next(): Promise<IteratorResult<KeyEntry, undefined>> {
     const step = await this.#scan.next();
     this.#place = step.value?.place;
-    return step.done ? step : { done: false, value: { key: textOf(step.value.name), value: step.value.value } };
+    if (step.done) return step;
+    const [key, { value }] = [textOf(step.value.name), step.value];
+    if (value === undefined) throw withCall(collectionError(key), 'entries', key);
+    return { done: false, value: { key, value } };
   }
 
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  /** Leaves out collections, and keys that were deleted meanwhile. */
-  #withValues(
-    part: readonly Named[],
-    results: readonly ManyResult<string | undefined>[],
-  ): (Named & Pick<KeyEntry, 'value'>)[] {
+  /** Leaves out keys that were deleted meanwhile. */
+  #withValues(part: readonly Named[], results: readonly ManyResult<string | undefined>[]): Found[] {
     const failure = results.find(({ error }) => error !== undefined && error.code !== 'wrong-type')?.error;
     const bytes = results.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
     this.#keysPerRead =
@@ -94,7 +100,9 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
         ? Math.ceil(part.length / 2)
         : Math.min(KEYS_PER_READ_MAX, this.#keysPerRead + part.length);
     if (failure !== undefined) throw failure;
-    return results.flatMap(({ value }, at) => (value === undefined ? [] : { ...(part[at] as Named), value }));
+    return results.flatMap(({ value, error }, at) =>
+      value !== undefined || (error !== undefined && !this.#skipsCollections) ? { ...(part[at] as Named), value } : [],
+    );
   }
 
   #placeOf(cursor: string): Uint8Array {
@@ -104,6 +112,11 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
       return place;
     throw badArgument('cursor is the whole cursor of an earlier listing, with the same prefix and database.');
   }
+}
+
+function collectionError(key: string): MemDbError {
+  const message = `The key ${JSON.stringify(key)} holds a collection, which has no value. Pass skipCollections: true, or use range, which names collections.`;
+  return new MemDbError('wrong-type', message);
 }
 
 function checkOf(bytes: Uint8Array, seed: number): number {
