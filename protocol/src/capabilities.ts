@@ -8,6 +8,10 @@ const FIRST_FORMATS = {
   oneCounterSum: 9,
   /** A key's list of operation ids may have a summary for each session, in place of ids that it has dropped. */
   idSummaries: 9,
+  /** Nodes erase deleted values together, on a schedule or on `compact`. */
+  erasure: 9,
+  /** A replica serves `databasePages`. */
+  databaseSnapshots: 9,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -1,7 +1,7 @@
 import type { ScratchFile } from '../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../terminal/cli-error.js';
 
-/** A temporary file of a restore, which is opened at its first write. */
+/** A temporary file of a restore or export, which is opened at its first write. */
 export class Spool {
   readonly #open: () => ScratchFile;
   #file: ScratchFile | undefined;
@@ -17,7 +17,7 @@ export class Spool {
       this.#file ??= this.#open();
       this.#file.append(bytes);
     } catch (error) {
-      const message = `the directory for temporary files cannot take the restore point and its index: ${messageOf(error)}. Set TMPDIR to one with room for twice the size that \`memdb backups\` shows`;
+      const message = `the directory for temporary files cannot take the data: ${messageOf(error)}. Set TMPDIR to one with more room; a restore needs twice the size that \`memdb backups\` shows`;
       throw new CliError('spool-failed', ExitCode.failed, message, error);
     }
     this.#end += bytes.length;

@@ -48,6 +48,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['move', async () => (await import('./commands/adjustments.js')).registerMoveCommand],
   ['replicate', async () => (await import('./commands/adjustments.js')).registerReplicateCommand],
   ['rebalance', async () => (await import('./commands/rebalance.js')).registerRebalance],
+  ['compact', async () => (await import('./commands/compact.js')).registerCompact],
   ['setting', async () => (await import('./commands/setting.js')).registerSetting],
   ['change', async () => (await import('./commands/change.js')).registerChangeCommand],
   ['export', async () => (await import('./commands/export.js')).registerExport],

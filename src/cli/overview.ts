@@ -8,6 +8,7 @@ export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> =
     install: 'put those in /etc/memdb',
     server: 'run a node',
     manager: 'run REST API and dashboard',
+    compact: 'erase what was deleted',
   },
   'Give programs access': {
     app: 'manage applications',

@@ -50,6 +50,8 @@ export interface MemDbConfig {
     readonly entriesMax: number;
     readonly eviction: EvictionMode;
     readonly compression: Compression;
+    /** How often deleted values are erased from the files; 0 for never. */
+    readonly compactEveryMs: number;
     /** The file with the keys that encrypt the log; undefined if there is none. */
     readonly encryptionKeyFile: string | undefined;
   };

@@ -60,6 +60,15 @@ export function orAuto(number: SettingKind<number>): SettingKind<number | 'auto'
   };
 }
 
+/** A number above 0, or "off", which is 0. */
+export function orOff(number: SettingKind<number>): SettingKind<number> {
+  return {
+    allowed: `"off", or ${number.allowed.replace(/, such as .*/, '')}`,
+    parse: (raw) => (raw === false || `${raw}`.trim().toLowerCase() === 'off' ? 0 : number.parse(raw)),
+    format: (value) => (value === 0 ? '"off"' : number.format(value)),
+  };
+}
+
 export function powerOfTwo(minimum: number, maximum: number): SettingKind<number> {
   return {
     allowed: `a power of two from ${minimum} to ${maximum}`,

@@ -110,6 +110,10 @@ export class ConflictLog {
     return { sinceMs: Math.round(wallMs - (nowMs - Math.max(this.#lastDroppedConflictMs, oldestMs))), conflicts };
   }
 
+  clear(): void {
+    while (this.#loggedConflicts.length !== 0) this.#dropOldestConflict();
+  }
+
   #dropOldestConflict(): void {
     this.#lastDroppedConflictMs = this.#loggedConflicts[0].notedMs;
     this.#loggedConflicts.shift();

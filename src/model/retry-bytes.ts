@@ -23,6 +23,20 @@ export function forgettableBytes(view: DataView, offset: number): number {
   return bytes < FORGETTABLE_BYTES_MIN ? 0 : bytes;
 }
 
+/** Whether the Paxos state in the record at `offset` keeps any reply, however short. */
+export function keepsReplies(view: DataView, offset: number): boolean {
+  const state = serialStateOffset(view, offset);
+  if (serialOperations(view, state) === 0) return false;
+  if (serialRepliesBytes(view, state) !== 0) return true;
+  const root = collectionRootOffset(view, offset);
+  if (root === 0) return false;
+  const end = Math.min(recordEnd(view, offset), view.byteLength);
+  return (
+    root + COLLECTION_SUMMARY_BYTES <= end &&
+    ROOT.countReplies(view, contentsOffset(view, root) + COLLECTION_SUMMARY_BYTES, end) !== 0
+  );
+}
+
 /** The bytes of the replies to which the root in the record at `offset` refers. Hot path. */
 export function pagedReplyBytes(view: DataView, offset: number): number {
   const root = collectionRootOffset(view, offset);
@@ -58,6 +72,22 @@ class RootWalk {
 
   pagedReplyBytes(view: DataView, start: number, end: number): number {
     const idle = this.#view;
+    let bytes = 0;
+    for (let left = this.#walkToReplies(view, start, end); left > 0 && this.#at < end; left--)
+      bytes += this.#skipValue();
+    this.#view = idle;
+    return bytes;
+  }
+
+  countReplies(view: DataView, start: number, end: number): number {
+    const idle = this.#view;
+    const count = this.#walkToReplies(view, start, end);
+    this.#view = idle;
+    return count;
+  }
+
+  /** Returns their number. */
+  #walkToReplies(view: DataView, start: number, end: number): number {
     this.#view = view;
     this.#at = start;
     this.#end = end;
@@ -67,10 +97,7 @@ class RootWalk {
       this.#skipText();
     } else if (this.#skipsMark(Mark.journal)) this.#skipNumbers(this.#number() + 6);
     else this.#skipNode();
-    let bytes = 0;
-    for (let left = this.#number(); left > 0 && this.#at < end; left--) bytes += this.#skipValue();
-    this.#view = idle;
-    return bytes;
+    return this.#number();
   }
 
   #skipsMark(mark: number): boolean {

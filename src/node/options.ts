@@ -25,9 +25,10 @@ export interface NodeConfig {
   readonly cluster: Omit<MemDbConfig['cluster'], 'format' | 'bootstrapWaitMs' | 'silentAfterMs'> &
     Partial<MemDbConfig['cluster']> &
     Pick<PlacementSettings, 'hasOneOrder'>;
-  /** The storage section of the configuration; its `compression` defaults to off. */
-  readonly storage: Omit<MemDbConfig['storage'], 'compression' | 'encryptionKeyFile'> & {
+  /** The storage section of the configuration; its `compression` and `compactEveryMs` default to off. */
+  readonly storage: Omit<MemDbConfig['storage'], 'compression' | 'compactEveryMs' | 'encryptionKeyFile'> & {
     readonly compression?: Compression;
+    readonly compactEveryMs?: number;
   };
   readonly limits: Omit<MemDbConfig['limits'], 'scriptTimeoutMs'> & {
     /** Default: `SCRIPT_TIMEOUT_MS`. */

@@ -3,6 +3,7 @@ import {
   decodeLockWaiters,
   decodePromotionRequest,
   decodeUsageRequest,
+  ErasureStep,
   FRAME_HEADER_BYTES,
   frameCorrelation,
   frameOpcode,
@@ -25,6 +26,7 @@ import type { Turn } from '../ports/turn.js';
 import type { ErrorBoundary } from '../requests/error-boundary.js';
 import { type Replies, type ReplyError, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
+import type { Erasure } from './erasure.js';
 import type { LockKeeper } from './locks/lock-keeper.js';
 import { NO_OWN_PROCESS_ERROR, NOT_BOOTSTRAPPED, NOT_REPLICA, unknownOpcode, wrongNodeError } from './refusals.js';
 import type { Session } from './session.js';
@@ -42,6 +44,7 @@ export interface AdminRequestsOptions {
   readonly conflicts: () => ConflictLog | undefined;
   readonly reconfigurer: () => Reconfigurer | undefined;
   readonly locks: () => LockKeeper | undefined;
+  readonly erasure: () => Erasure | undefined;
   readonly inspection: Inspection;
   readonly store: Store;
   readonly turn: Turn;
@@ -114,6 +117,14 @@ export class AdminRequests {
         const locks = this.#options.locks();
         if (locks === undefined) replies.error(session, opcode, correlation, NOT_BOOTSTRAPPED);
         else answer(locks.report(latin1Of(bytes, body, end)));
+        return;
+      }
+      case Opcode.compact: {
+        if (end !== body + 1 || bytes[body] > ErasureStep.rewrite)
+          throw new ProtocolError('bad-request', body, 'compact has one byte, from 0 to 2');
+        const report = this.#options.errors.changing(() => this.#options.erasure()?.onRequest(bytes[body]));
+        if (report === undefined) replies.error(session, opcode, correlation, NOT_BOOTSTRAPPED);
+        else answer(report);
         return;
       }
       case Opcode.lockSenders:
@@ -191,6 +202,7 @@ const OPCODES_WITH_BODY: ReadonlySet<number> = new Set([
   Opcode.usage,
   Opcode.locks,
   Opcode.lockSenders,
+  Opcode.compact,
 ]);
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 

@@ -152,7 +152,7 @@ withSites('the counters of older files are stored with their values', async (t) 
   const [shop, copy] = [await cluster.app('create shop --memory 1MiB'), await cluster.app('create copy --memory 1MiB')];
   t.regex(
     (await cluster.run('export --app shop')).text,
-    /^\{"origin:[\w-]+:\d+":null\}\n$/,
+    /^\{"origin:[\w-]+:\d+":null,"export:begins":null,"export:ends":null\}\n$/,
     'locks alone have tokens too',
   );
   await shop.counter('views').add(5n, QUORUM);

@@ -17,6 +17,7 @@ import { newApi } from './route-parts.js';
 import { registerApplicationData } from './routes/application-data.js';
 import { registerApplications } from './routes/applications.js';
 import { registerCluster } from './routes/cluster.js';
+import { registerCompaction } from './routes/compaction.js';
 import { registerCounters } from './routes/counters.js';
 import { registerInspection } from './routes/inspection.js';
 import { registerKeyBrowser } from './routes/key-browser.js';
@@ -98,6 +99,7 @@ function createApi(context: ManagerContext): Api {
   registerInspection(api, context);
   registerCounters(api, context);
   registerOperations(api, context);
+  registerCompaction(api, context);
   registerReconfigurations(api, context);
   return api;
 }

@@ -27,6 +27,8 @@ export class Bucket {
   pagedBytes = 0;
   /** The bytes that a rewrite would free. */
   deadBytes = 0;
+  /** The last erasure during which a checkpoint has left it without a dead record. */
+  erasedFor = 0;
   readonly due: DueList;
   /** Has the stored keys and the changed ones. Undefined until the bucket is first used. */
   index: HashIndex | undefined = undefined;

@@ -77,9 +77,11 @@ export class BucketCheckpoint {
       yield* this.#writingBucket(all[(first + at) % all.length]);
       pages.work.spent++;
     }
+    const { erasure = 0 } = this.#pace;
     const tree = this.#tree;
     if (tree !== undefined) yield* this.#writer.writingBelow(tree);
     const base = directory.write(this.#writer, tree === undefined ? '' : this.#writer.writeNode(tree));
+    if (directory.buckets.every(({ erasedFor }) => erasedFor === erasure)) this.#table.erasedFor = erasure;
     return {
       base,
       bytes: directory.buckets.reduce((sum, one) => sum + one.recordBytes + one.pagedBytes, tree?.size ?? 0),
@@ -89,7 +91,11 @@ export class BucketCheckpoint {
   *#writingBucket(bucket: Bucket): Sliced<void> {
     const { bucketBytes, memoryPressure } = this.#pace;
     const isChanged = (bucket.changedIn & (1 << this.#frozen.parity)) !== 0;
-    if (!isChanged && !(this.#rewritableBytes > 0 && needsCleaning(bucket, memoryPressure))) return;
+    if (
+      !isChanged &&
+      !((this.#hasRecordsToErase(bucket) || needsCleaning(bucket, memoryPressure)) && this.#rewritableBytes > 0)
+    )
+      return;
     const index = this.#table.indexOf(bucket);
     bucket.changedIn &= ~(1 << this.#frozen.parity);
     bucket.replayed = [];
@@ -98,7 +104,11 @@ export class BucketCheckpoint {
     const bytes = bucket.recordBytes + addedBytes;
     const isLarge = changed.length !== 0 && bytes > bucket.spread * bucketBytes;
     const pagesMax = (2 + bucketBytes / BYTES_PER_PAGE_MIN) * (bucket.spread / 2);
-    const isDue = isLarge || bucket.pages.length > pagesMax || needsCleaning(bucket, memoryPressure);
+    const isDue =
+      this.#hasRecordsToErase(bucket) ||
+      isLarge ||
+      bucket.pages.length > pagesMax ||
+      needsCleaning(bucket, memoryPressure);
     const isOverdue = addedBytes > bucketBytes || bytes > 4 * bucketBytes || bucket.pages.length > 2 * pagesMax;
     if (isDue && (this.#rewritableBytes > 0 || isOverdue)) {
       this.#rewritableBytes -= bucket.recordBytes;
@@ -106,6 +116,13 @@ export class BucketCheckpoint {
       while (!this.#rewriteFront(bucket, parts === 1 ? Number.POSITIVE_INFINITY : 1.05 * (bytes / parts))) yield;
     } else if (changed.length !== 0) this.#append(bucket, index, changed);
     yield;
+  }
+
+  /** Call once its frozen changes are counted. A bucket without dead records is marked as erased. */
+  #hasRecordsToErase(bucket: Bucket): boolean {
+    const { erasure = 0 } = this.#pace;
+    if (bucket.deadBytes === 0) bucket.erasedFor = erasure;
+    return erasure !== 0 && bucket.erasedFor !== erasure;
   }
 
   /** The place of a slot's key as the checkpoint must store it; 0 if it had none. */
@@ -176,6 +193,7 @@ export class BucketCheckpoint {
     const index = new HashIndex(bucket.start, bucket.end, count);
     bucket.index = index;
     bucket.changedIn = old.changedIn;
+    bucket.erasedFor = this.#pace.erasure ?? 0;
     const kept: number[] = [];
     for (let slot = oldIndex.first; slot < end; slot += WORDS_PER_SLOT) {
       if (words[slot + PLACE] === 0) continue;

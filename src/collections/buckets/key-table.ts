@@ -26,6 +26,8 @@ export class KeyTable {
   frozen: Changes | undefined = undefined;
   /** How many checkpoints have begun on these keys. Unlike a generation, it depends on nothing else in the process. */
   checkpoints = 0;
+  /** The last erasure that has ended for all buckets. */
+  erasedFor = 0;
   /** Whether a tree lies below the buckets, so that a deleted key must keep its slot. */
   keepsDeletions = false;
   /** Has the records of the round in progress. */

@@ -7,13 +7,13 @@ import { RdbWriter } from '../../rdb/writer.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import { describeLibrary, type KeyEntry } from '../entry.js';
+import { describeLibrary, type EntryOrRejection, type KeyEntry } from '../entry.js';
 import { addressIn, addressOfId, idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { needsValkey } from '../libraries.js';
 import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-key.js';
-import { readWholeKeys } from '../target/whole-keys.js';
+import { keyEntryOf, readWholeKeys, type StoredKey, withWholeKeys } from '../target/whole-keys.js';
 
 interface RdbTarget {
   readonly version: number;
@@ -34,7 +34,10 @@ export const RDB_READERS: Readonly<
 };
 
 export interface RdbExportOptions extends ReadOptions, RdbTarget {
+  /** The keys to read from the cluster. */
   readonly addresses: AsyncIterable<KeyAddress>;
+  /** Lists the further keys, which have been copied while `addresses` was read. */
+  readonly copied: () => Iterable<KeyEntry>;
   readonly libraries: readonly string[];
   /** The file has the numbers that the access key gives these databases. */
   readonly range: DatabaseRange;
@@ -65,9 +68,19 @@ export async function exportRdb(options: RdbExportOptions): Promise<void> {
       );
   }
   function* addresses(): Generator<KeyAddress> {
-    for (const [id] of ids) yield addressOfId(id);
+    for (const [id, isCopied] of ids) if (!isCopied) yield addressOfId(id);
   }
-  for await (const [address, entry] of readWholeKeys(options, addresses())) {
+  async function* copiedParts(): AsyncGenerator<EntryOrRejection> {
+    for (const entry of options.copied()) yield { place: '', entry };
+  }
+  async function* keys(): AsyncGenerator<readonly [KeyAddress, StoredKey]> {
+    yield* readWholeKeys(options, addresses());
+    for await (const line of withWholeKeys(copiedParts())) {
+      const entry = keyEntryOf(line);
+      if (entry !== undefined) yield [entry, entry];
+    }
+  }
+  for await (const [address, entry] of keys()) {
     if (entry instanceof CollectionError) onIncomplete(address, entry.message);
     else if (entry !== undefined) {
       const { database, name } = placeOf(address);
@@ -97,27 +110,36 @@ export async function exportRdb(options: RdbExportOptions): Promise<void> {
   await write(writer.finish());
 }
 
-/** Lists each key once, since Redis does not start from a file that has one twice. */
-async function listKeys({ addresses, range, isOneDatabase, merges }: RdbExportOptions): Promise<KeyMap<true>> {
-  const ids = new KeyMap<true>();
+/** Lists each key once, since Redis does not start from a file that has one twice, and with it whether it is copied. */
+async function listKeys({
+  addresses,
+  copied,
+  range,
+  isOneDatabase,
+  merges,
+}: RdbExportOptions): Promise<KeyMap<boolean>> {
+  const ids = new KeyMap<boolean>();
   const databases = new Set<number>();
   const refuse = (problem: string): never => {
     const advice = 'Export one database at a time, with --database N';
     throw new CliError('databases-collide', ExitCode.failed, `nothing is exported: ${problem}. ${advice}`);
   };
-  for await (const address of addresses) {
-    ids.set(idOf(address), true);
-    if (isOneDatabase || !range.isAll) continue;
+  const add = (address: KeyAddress, isCopied: boolean): void => {
+    ids.set(idOf(address), isCopied);
+    if (isOneDatabase || !range.isAll) return;
     const { database, name } = placeOf(address);
     if (database >= 2 * PARTITIONED_DATABASES)
       refuse(`database ${database} has keys, and only those up to 31 have a place among the 16 of Redis`);
     databases.add(database);
     const other = database ^ PARTITIONED_DATABASES;
-    if (!databases.has(other)) continue;
+    if (!databases.has(other)) return;
     const both = `the databases ${Math.min(database, other)} and ${Math.max(database, other)} collide, since both are written as ${database % PARTITIONED_DATABASES}`;
     if (!merges) refuse(`${both}. --merge joins them if no key is in both`);
-    if (ids.get(idOf(addressIn(other, name)))) refuse(`${both}, and both have the key ${showValue(name)}`);
-  }
+    if (ids.get(idOf(addressIn(other, name))) !== undefined)
+      refuse(`${both}, and both have the key ${showValue(name)}`);
+  };
+  for await (const address of addresses) add(address, false);
+  for (const entry of copied()) add(entry, true);
   return ids;
 }
 

@@ -29,18 +29,24 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
   };
 }
 
+/** The first line of an export has one of these members, and the last the other. Both are null, so older imports ignore them. */
+export const EXPORT_BEGINS = 'export:begins';
+export const EXPORT_ENDS = 'export:ends';
+
 interface JsonOptions {
   readonly nowMs: () => number;
   /** Awaited before the entry that names an origin. */
   readonly onOrigin?: (origin: Origin) => Promise<void>;
 }
 
+const CUT_OFF = `the export was cut off or has failed, so entries are missing. If you left out its last line on purpose, remove "${EXPORT_BEGINS}" from the first`;
+
 /** Reads the entries of a JSON Lines text. A line that begins with `#` or `//` is a comment. */
 export async function* readJsonLines(
   text: AsyncIterable<string>,
   options: JsonOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  let number = 0;
+  let [number, unended] = [0, 0];
   for await (const line of linesOf(text)) {
     number++;
     // Trimming also drops the byte order mark of a file that was appended to another.
@@ -52,10 +58,13 @@ export async function* readJsonLines(
       yield { place, reason: `it is not JSON: ${problem}` };
       continue;
     }
-    const { found, origin } = parseJsonEntry(json, place, options.nowMs());
+    const { found, origin } = parseJsonEntry(json, place, options.nowMs(), (name) => {
+      unended += Number(name === EXPORT_BEGINS) - Number(name === EXPORT_ENDS);
+    });
     if (origin !== undefined) await options.onOrigin?.(origin);
     if (found !== undefined) yield found;
   }
+  if (unended > 0) yield { place: 'the end', reason: CUT_OFF };
 }
 
 /** The entries of one JSON document, which is held in memory: a list of objects, or what `export --json` prints. */
@@ -118,6 +127,7 @@ function parseJsonEntry(
   json: string,
   place: string,
   nowMs: number,
+  onNullMember?: (name: string) => void,
 ): { readonly found?: EntryOrRejection; readonly origin?: Origin | undefined } {
   const rejected = (reason: string) => ({ found: { place, reason } });
   if (!json.startsWith('{')) return rejected('it is not a JSON object such as {"key":"a","value":"1"}');
@@ -125,6 +135,7 @@ function parseJsonEntry(
   let origin: Origin | undefined;
   for (const { name = '', source } of jsonParts(json)) {
     const field = normalizeFieldName(name);
+    if (source === 'null') onNullMember?.(name);
     if (source !== 'null') {
       if (fields.has(field)) return rejected(`it has ${JSON.stringify(name)} twice: keep one`);
       fields.set(field, storedText(source));

@@ -66,6 +66,16 @@ export class Forgetting {
     }
   }
 
+  /** Starts the round that a key would get if it kept much, once it has rested. */
+  forgetIfRested(segment: Segment, offset: number): boolean {
+    const restedLsn = this.#logEnds.counterAt(this.#nowMs - REST_MS.usual);
+    return (
+      !this.#options.store.isDiskFull &&
+      segment.lsnAt(offset) <= restedLsn &&
+      this.#startRound(segment, offset, Effect.keep)
+    );
+  }
+
   /** Starts a round that drops the parts and all ids of an expired register, once it has rested for as long as a purge would ask. */
   emptyRegister(segment: Segment, offset: number): boolean {
     const { store } = this.#options;

@@ -34,6 +34,8 @@ export class CompactionJob {
   readonly #directory: KeyDirectory;
   /** Returns whether purged tombstones must still be copied, because they may hide older versions in other segments. */
   readonly #keepsPurged: () => boolean;
+  /** Whether this purged record is left out all the same. */
+  readonly #mayDrop: (segment: Segment, offset: number) => boolean;
   readonly #prefetcher: CompactionPrefetcher;
   /** Offset in the current source segment up to which records were prefetched into the CPU cache. */
   #prefetchedTo = 0;
@@ -50,7 +52,9 @@ export class CompactionJob {
     generation: number,
     memory: Uint8Array,
     keepsPurged: () => boolean,
+    mayDrop: (segment: Segment, offset: number) => boolean = () => false,
   ) {
+    this.#mayDrop = mayDrop;
     this.#directory = directory;
     this.group = group;
     this.#keepsPurged = keepsPurged;
@@ -102,7 +106,8 @@ export class CompactionJob {
       segment.kindAt(offset) === RecordKind.batchHeader
         ? CompactionFate.drop
         : this.#directory.compactionFateOf(segment, offset);
-    if (fate === CompactionFate.drop || (fate === CompactionFate.carry && !keepsPurged)) {
+    const isErased = fate === CompactionFate.carry && this.#mayDrop(segment, offset);
+    if (isErased || fate === CompactionFate.drop || (fate === CompactionFate.carry && !keepsPurged)) {
       this.#next += segment.recordSizeAt(offset);
       this.#copiedRecordBytes = 0;
       return 1;

@@ -17,6 +17,7 @@ import {
   mayDropPurgedTombstones,
 } from './choose-segments.js';
 import { CompactionJob, compactionOutputBytesMax, workUnitsToCopy } from './compaction-job.js';
+import type { LogErasure } from './log-erasure.js';
 import { SegmentCompression } from './segment-compression.js';
 
 /**
@@ -62,6 +63,8 @@ const [COPIED_PER_APPENDED_WHEN_FULL, FULL_SLICE_MS] = [4, 10];
 const SMALL_SEGMENT_DIVISOR = 4;
 /** Once this fraction of the segment table's slots is in use, compaction merges small segments more eagerly. */
 const EAGER_MERGE_SLOT_FRACTION = 0.25;
+/** Rate at which an erasure copies records. */
+const ERASURE_BYTES_PER_SECOND: number = 32 * 1024 * 1024;
 const MS_PER_SECOND = 1000;
 
 export interface CompactorOptions {
@@ -69,6 +72,7 @@ export interface CompactorOptions {
   readonly log: ActiveLog;
   /** The files of the sealed segments; undefined with durability `none`. */
   readonly files: SealedFiles | undefined;
+  readonly erasure: LogErasure;
   readonly background: BackgroundBudget;
   readonly timers: Timers;
   readonly clock: Clock;
@@ -100,6 +104,7 @@ export class Compactor {
   /** Bytes that compaction may still copy, earned by appends. Negative after a compaction that exceeded the budget. */
   #budgetBytes = 0;
   #idleUntilMs = 0;
+  #erasureUntilMs = 0;
   #searchedMs = 0;
   /** Whether any sealed segment was worth compacting at the last survey. */
   #hasCandidate = false;
@@ -257,6 +262,13 @@ export class Compactor {
     const pressed = pressure > 0;
     pool.underPressure = pressed;
     pool.sweep(nowMs);
+    const erased = nowMs + POLL_MS >= this.#erasureUntilMs ? this.#options.erasure.nextSegment() : undefined;
+    if (erased !== undefined) {
+      const copyMs = (erased.liveBytes / ERASURE_BYTES_PER_SECOND) * MS_PER_SECOND;
+      this.#erasureUntilMs = Math.max(nowMs, this.#erasureUntilMs) + copyMs;
+      this.#beginJob([erased]);
+      return;
+    }
     const paced = this.#budgetBytes > 0 && directory.segments.liveBytes / this.#usedBytes() < TARGET_LIVE_FRACTION;
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
     // Beside writes under pressure, it would copy segments that get emptier by themselves.
@@ -277,6 +289,15 @@ export class Compactor {
         ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallSegmentThresholdBytes(), choice)
         : [damaged];
     if (group.length === 0) return;
+    const bytes = group.reduce((sum, segment) => sum + segment.liveBytes, 0);
+    this.#budgetBytes -= bytes;
+    this.#idleUntilMs = nowMs + (bytes / IDLE_COMPACTION_BYTES_PER_SECOND) * MS_PER_SECOND;
+    this.#beginJob(group);
+  }
+
+  #beginJob(group: readonly Segment[]): void {
+    const { directory, log, erasure } = this.#options;
+    const pressure = this.#pressure;
     const keepsPurged = (): boolean =>
       group.some((segment) => segment.mayHoldNeededTombstones) &&
       !mayDropPurgedTombstones(directory.segments.ordered, group);
@@ -288,11 +309,9 @@ export class Compactor {
       generation,
       this.#allocateOutputSegment(group),
       keepsPurged,
+      (segment, offset) => erasure.mayDrop(segment, offset),
     );
     job.output.cleanLsn = log.lastLsn;
-    const bytes = group.reduce((sum, segment) => sum + segment.liveBytes, 0);
-    this.#budgetBytes -= bytes;
-    this.#idleUntilMs = nowMs + (bytes / IDLE_COMPACTION_BYTES_PER_SECOND) * MS_PER_SECOND;
     for (const segment of group) segment.isCompacting = true;
     this.#job = job;
     if (pressure === 1) this.#options.background.addAwaited(this.#runAwaitedSlice);

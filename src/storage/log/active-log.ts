@@ -192,11 +192,17 @@ export class ActiveLog {
 
   /** Rolls over if the active segment's file is damaged, so that compaction can rewrite the segment. */
   rollOverIfFileDamaged(): void {
-    if (this.#files === undefined || !this.active.fileIsDamaged || !this.#canOpenNextSegment()) return;
+    if (this.#files !== undefined && this.active.fileIsDamaged) this.rollOver();
+  }
+
+  /** Seals the active segment early. Returns false if the next cannot be opened yet. */
+  rollOver(): boolean {
+    if (!this.#canOpenNextSegment() || (this.#files !== undefined && this.active.file === undefined)) return false;
     this.#rollToNextSegment(0);
-    // The new segment's batch proves where the damaged file ends.
-    this.#files.writer.openBatch(this.active);
-    this.#files.writer.flush();
+    // The new segment's batch proves where the sealed file ends.
+    this.#files?.writer.openBatch(this.active);
+    this.#files?.writer.flush();
+    return true;
   }
 
   #canOpenNextSegment(): boolean {

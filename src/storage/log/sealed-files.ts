@@ -100,6 +100,15 @@ export class SealedFiles {
     return this.#isReplacingManifest;
   }
 
+  /** The segments that have left the log, and still have a file. */
+  get retiredSegments(): Segment[] {
+    return this.#files.flatMap(({ segment }) => (segment.retired ? segment : []));
+  }
+
+  get isRemovingFiles(): boolean {
+    return this.#removingBytes !== 0;
+  }
+
   get awaitsSpace(): boolean {
     return this.#retries !== 0;
   }

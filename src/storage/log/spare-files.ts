@@ -75,6 +75,8 @@ export class SegmentFilePreallocator {
   #retryMs: number = RETRY_MS_MIN;
   #retryTimer: Timer | undefined;
   #closed = false;
+  #recycles = true;
+  #removals = 0;
   /** Number of running disk operations. */
   #runningDiskOperations = 0;
   #onIdle: (() => void) | undefined;
@@ -127,8 +129,23 @@ export class SegmentFilePreallocator {
 
   /** Whether a released segment's file of this size is worth keeping for reuse. */
   wantsFileForReuse(bytes: number): boolean {
-    if (this.#closed || bytes !== this.#options.sizes.bytes) return false;
+    if (this.#closed || !this.#recycles || bytes !== this.#options.sizes.bytes) return false;
     return this.bytes < this.#wantedReadyBytes() + SPARE_FILES_MAX * bytes;
+  }
+
+  /** Removes the files that wait for reuse, and takes no more. Returns the id from which on all files are made of zeros. */
+  stopRecycling(): number {
+    this.#recycles = false;
+    this.#takeReusableFile(0);
+    return this.#nextId + Number(this.#preparing);
+  }
+
+  resumeRecycling(): void {
+    this.#recycles = true;
+  }
+
+  get isRemovingFiles(): boolean {
+    return this.#removals !== 0;
   }
 
   /** Takes over a released segment's file, which no manifest lists. Call `refill` afterwards. */
@@ -212,7 +229,9 @@ export class SegmentFilePreallocator {
       const spare = this.#spare.shift() as SpareFile;
       if (spare.bytes === bytes) return spare;
       this.#runningDiskOperations++;
+      this.#removals++;
       this.#options.disk.removeLater(segmentPath(spare.id), (error) => {
+        this.#removals--;
         if (this.#endDiskOperation() && error !== undefined) this.#options.onFatal(error);
       });
     }

@@ -28,4 +28,28 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     find: 'highestCounter + restoreMarginOf(topology?.highestNumber ?? 0)',
     replace: 'highestCounter',
   },
+  {
+    name: 'erasure-recycles-files',
+    why: 'An erasure leaves the old records in files that are used again.',
+    workload: 'erasures',
+    file: 'dist/src/storage/log/spare-files.js',
+    find: 'this.#recycles = false;',
+    replace: '',
+  },
+  {
+    name: 'erasure-spares-buckets',
+    why: 'An erasure leaves the dead records in the buckets of atomic databases.',
+    workload: 'erasures',
+    file: 'dist/src/collections/buckets/checkpoint.js',
+    find: 'if (bucket.deadBytes === 0)',
+    replace: 'if (true)',
+  },
+  {
+    name: 'erasure-spares-replies',
+    why: 'An erasure leaves the replies that keys keep for retries.',
+    workload: 'erasures',
+    file: 'dist/src/server/erasure.js',
+    find: 'keepsReplies(view, offset) || hasJournal',
+    replace: 'hasJournal',
+  },
 ];

@@ -128,6 +128,7 @@ withTwo(
         ...(await targetAt(t, port, hasExpiries)),
         ...{
           addresses: addresses(),
+          copied: () => [],
           libraries: [LIBRARY],
           range: DatabaseRange.ALL,
           isOneDatabase: false,

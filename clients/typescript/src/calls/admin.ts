@@ -1,8 +1,12 @@
 import type { PromotionRequest } from '@memdb/protocol';
 import {
   type ActivityReport,
+  type DatabasePagesRequest,
   databaseKeyPrefix,
   decodeTopology,
+  type ErasureReport,
+  type ErasureStep,
+  encodeDatabasePagesRequest,
   encodeKill,
   encodeLockWaiters,
   encodePromotionRequest,
@@ -14,6 +18,7 @@ import {
   MemDbError,
   Namespace,
   Opcode,
+  ownCopy,
   type ReportedConnection,
   type SlowRequestsReport,
   type UsagePage,
@@ -129,6 +134,20 @@ export class Admin {
   async disconnect(node: number, address: string, options?: OperationOptions): Promise<boolean> {
     const request = nodeRequest(node, Opcode.disconnect, bytesOf(address), readJson<{ readonly closed: number }>);
     return (await this.#send({ ...request, hasEffect: true }, options)).closed > 0;
+  }
+
+  /** Has a node take a step of an erasure, and returns how far it is. `memdb compact` leads all nodes through one. */
+  async compact(node: number, step: ErasureStep, options?: OperationOptions): Promise<ErasureReport> {
+    return this.#send(nodeRequest(node, Opcode.compact, Uint8Array.of(step), readJson<ErasureReport>), options);
+  }
+
+  /** Reads the root or the pages of an atomic database from a replica, as an export does. It needs no admin key. */
+  async databasePages(node: number, request: DatabasePagesRequest, options?: OperationOptions): Promise<Uint8Array> {
+    const body = encodeDatabasePagesRequest(request);
+    return this.#send(
+      nodeRequest(node, Opcode.databasePages, body, (bytes, _, start, end) => ownCopy(bytes, start, end)),
+      options,
+    );
   }
 
   /** The first locks with a prefix that a node stores. `clusterLocks` has those of all nodes, with their holders. */

@@ -7,6 +7,7 @@ export { checkDeletedParts } from '../databases/ranges/deleted-parts.js';
 export { cursorOfWholeNames } from '../databases/ranges/range-cursor.js';
 export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from './activity.js';
 export type { MissingNode } from './ask-nodes.js';
+export { askForErasure, beginCompaction, finishCompaction, type NodeErasure } from './compaction.js';
 export { type ClusterConnections, clusterConnections, type OpenConnection } from './connections.js';
 export { CommandError, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 export { type EditedElement, type ElementEdit, type ElementPage, editElement, readElements } from './elements.js';

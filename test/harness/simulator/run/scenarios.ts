@@ -7,6 +7,7 @@ import { simulateCounterexamples } from '../scenarios/counterexamples.js';
 import { simulateCrowding } from '../scenarios/crowding.js';
 import { simulateDistantWrites } from '../scenarios/distant-writes.js';
 import { simulateDuels } from '../scenarios/duels.js';
+import { simulateErasures } from '../scenarios/erasures.js';
 import { simulateEveryCall } from '../scenarios/every-call.js';
 import { simulateFollow } from '../scenarios/follow.js';
 import { simulateFormerSelves } from '../scenarios/former-selves.js';
@@ -66,6 +67,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['late-writes', simulateLateWrites],
   ['promotions', simulatePromotions],
   ['copies', simulateCopies],
+  ['erasures', simulateErasures],
   ['former-selves', simulateFormerSelves],
   ['servers', simulateServers],
   ['overload', simulateOverload],

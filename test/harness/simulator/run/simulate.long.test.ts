@@ -30,6 +30,7 @@ for (const workload of [
   'transactions-inside',
   'checkouts-inside',
   'copies',
+  'erasures',
   'locks-outside',
   'ordered-moves-inside',
 ]) {
