@@ -96,5 +96,3 @@ function appendTerm(out: OutgoingBuffer, frame: number, flag: number, term: numb
   view.setUint32(frame, frameBytes(view, frame) - 4 + 8, true);
   view.setUint16(frame + 6, frameFlags(view, frame) | flag, true);
 }
-
-export { EarlierAttempts } from './earlier-attempts.js';

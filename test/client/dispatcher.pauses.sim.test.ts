@@ -135,3 +135,17 @@ for (const number of [0, 3, 16])
       t.deepEqual(results, [true, '"first"', 'bad-request', undefined, '"second"', undefined]);
       t.false(await keys.contains('key'));
     }));
+
+test('no set of 64 callers of four clients on four hot keys fails when their node is killed', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const clients = await Promise.all(['a', 'b', 'c', 'd'].map((name) => clientOn(cluster, name)));
+    const endMs = cluster.world.nowMs + 400;
+    const callers = Array.from({ length: 64 }, async (_, caller) => {
+      for (let at = caller >> 2; cluster.world.nowMs < endMs; at++)
+        await clients[caller % 4].set(`hot-${at % 4}`, `${caller} ${at}`);
+    });
+    await pass(cluster, 250);
+    cluster.crash(await proposerOf(db, cluster, 'hot-0'));
+    await t.notThrowsAsync(Promise.all(callers));
+    await Promise.all(clients.map((client) => client.close()));
+  }));

@@ -57,8 +57,8 @@ export interface ClientOptions {
   /** Unsent bytes that a connection may buffer before further operations wait. Default 1 MiB. */
   readonly maxRetainedBytes?: number;
   /**
-   * Whether a plain write is sent again when its node is lost. Default true. Such a write can take effect twice while its call is
-   * under way. With false it fails with the outcome `unknown` instead.
+   * Whether a plain write is sent again when its node is lost. Default true. With false it fails with the outcome `unknown`
+   * instead. That is for writes at consistency `one`, whose repeat can take effect twice.
    */
   readonly repeatWrites?: boolean;
   /**

@@ -93,8 +93,8 @@ public final class ClientBuilder {
   }
 
   /**
-   * Whether a plain write is sent again when its node is lost, as it is by default. Such a write can take effect twice
-   * while its call is under way. With false it fails with {@link Outcome#UNKNOWN} instead.
+   * Whether a plain write is sent again when its node is lost, as it is by default. With false it fails with
+   * {@link Outcome#UNKNOWN} instead. That is for writes at {@link Consistency#ONE}, whose repeat can take effect twice.
    */
   public ClientBuilder repeatWrites(boolean repeats) {
     repeatWrites = repeats;

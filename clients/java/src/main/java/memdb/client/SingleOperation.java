@@ -64,6 +64,9 @@ final class SingleOperation<T> extends Operation<T> {
     else if (request.opcode() == Wire.COUNTER_DELETE) place = operations.order.enter(Place.Kind.ALONE, hash);
     else place = operations.order.enter(target.isCounter() ? Place.Kind.COMMUTING : Place.Kind.SERIAL, hash);
     if (caller != null) caller.place = place;
+    if (isWrite() && !place.isFirst() && place.earlier.kind == Place.Kind.WRITE) {
+      operations.serialKeys.onOverlap(hash, engine.loop.nowMs());
+    }
   }
 
   /** Whether this is a plain write that only waits for the answers to its earlier attempts. */
