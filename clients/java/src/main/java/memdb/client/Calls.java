@@ -111,10 +111,17 @@ final class Calls {
   Call<Long> add(byte[] name, long amount, boolean subtracts, CounterTerms terms, Option[] options) {
     String call = subtracts ? "subtract" : "add";
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);
-    if (terms.of(choices, Consistency.SERIAL) != Consistency.SERIAL) {
-      throw Failures.badArgument(call + " is always serial; " + call + "Plain takes the other consistencies.");
+    Consistency consistency = terms.of(choices, Consistency.SERIAL);
+    if (consistency == Consistency.ONE) {
+      throw Failures.badArgument(call + " needs a majority; " + call + "Plain takes the consistency ONE.");
     }
-    return serial(SerialRequest.add(written(name), amount, subtracts, terms.expiry()), choices);
+    boolean awaitsAll = consistency == Consistency.ALL;
+    if (awaitsAll && engine.connections.format < CounterTerms.FORMAT_OF_ALL) {
+      throw Failures.badArgument(call + " takes the consistency ALL once all nodes run release 0.9.0 or a later one.");
+    }
+    SerialRequest<Long> request = SerialRequest.add(written(name), amount, subtracts, terms.expiry());
+    if (awaitsAll) request.body()[1] |= CounterTerms.OPTION_ALL;
+    return serial(request, choices);
   }
 
   Call<TryAddResult> tryAdd(byte[] name, long amount, long max, CounterTerms terms, Option[] options) {

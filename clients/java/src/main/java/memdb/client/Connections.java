@@ -25,6 +25,8 @@ final class Connections implements Link.Owner {
 
   /** The latest one; null until a node has sent one. */
   Topology topology;
+  /** Its cluster format, for the threads that make calls. */
+  volatile int format;
   final ZoneDistances zones;
   private final Engine engine;
   final Heartbeat heartbeat;
@@ -217,6 +219,7 @@ final class Connections implements Link.Owner {
       return;
     }
     this.topology = topology;
+    format = placement.format();
     if (known == null && earlier != null) {
       engine.session.era++;
       engine.session.answered = new AnsweredIds();

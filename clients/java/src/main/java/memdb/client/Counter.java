@@ -6,8 +6,8 @@ import java.util.List;
  * A named, signed 64-bit number. Counters and keys have separate names. A counter begins at 0.
  * An add that would leave the range of a long fails with {@link ErrorCode#COUNTER_OVERFLOW}.
  *
- * <p>A counter is the sum of its serial and its plain adds. Serial adds count exactly once and return the new value.
- * Plain adds are faster and need only one replica, but return nothing.
+ * <p>An add counts exactly once and returns the new value. A plain add needs only one replica, but is lost with that
+ * node, and returns nothing.
  */
 public final class Counter {
   private final Calls calls;
@@ -21,16 +21,17 @@ public final class Counter {
   }
 
   /**
-   * Adds serially: exactly once, however often the request had to be sent. It needs a majority of the replicas.
+   * Adds exactly once, however often the request had to be sent. It needs a majority of the replicas, and with
+   * {@link Consistency#ALL} also waits for the others.
    *
-   * @return the new sum of all serial adds, which is the counter's value if it gets no plain adds
+   * @return the counter's value after the add
    */
   public long add(long amount, Option... options) {
     return calls.add(name, amount, false, terms, options).await();
   }
 
   /**
-   * Adds serially if the sum of the serial adds then is at most {@code max}, and otherwise counts nothing. With the
+   * Adds if the counter's value then is at most {@code max}, and otherwise counts nothing. With the
    * handle's {@link Option#ttl} that is a rate limiter, and without an expiry a quota. The amount is positive.
    */
   public TryAddResult tryAdd(long amount, long max, Option... options) {
@@ -55,7 +56,7 @@ public final class Counter {
     calls.addPlain(name, amount, true, terms, options).await();
   }
 
-  /** {@return the sum of all adds, serial and plain} A quorum read counts every add acknowledged by a quorum. */
+  /** {@return the counter's value} A quorum read counts every add acknowledged by a quorum. */
   public long get(Option... options) {
     return calls.getCounter(name, terms, options).await();
   }

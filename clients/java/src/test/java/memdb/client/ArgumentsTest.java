@@ -36,7 +36,7 @@ class ArgumentsTest extends WithFakeNodes {
     bad("get does not take the option ttl; it takes consistency, timeout",
         () -> db.get("k", Option.ttl(Duration.ofDays(1))));
     bad("cas does not take the option consistency", () -> db.cas("k", "a", "b", Consistency.ONE));
-    bad("addPlain takes the other consistencies", () -> db.counter("c").add(1, Consistency.ONE));
+    bad("addPlain takes the consistency ONE", () -> db.counter("c").add(1, Consistency.ONE));
     bad("addPlain is never serial", () -> db.counter("c").addPlain(1, Consistency.SERIAL));
     bad("ttl must be from 1 ms to 3650 days", () -> Option.ttl(Duration.ZERO));
     bad("expiresAt must be a time from 1970", () -> Option.expiresAt(Instant.EPOCH));

@@ -241,6 +241,8 @@ class ClusterTest {
     counter.addPlain(20, Consistency.QUORUM);
     counter.subtractPlain(10, Consistency.ALL);
     assertEquals(13, counter.get());
+    assertEquals(14, counter.add(1, Consistency.ALL));
+    assertEquals(13, counter.subtract(1, Consistency.QUORUM));
     Counter extreme = db.counter("count/b");
     assertEquals(Long.MIN_VALUE, extreme.add(Long.MIN_VALUE));
     refusal(ErrorCode.COUNTER_OVERFLOW, () -> extreme.subtract(1));
@@ -403,8 +405,8 @@ class ClusterTest {
     Counter counter = db.counter("ending");
     counter.addPlain(1, Consistency.ALL);
     db.counter("ending", Option.expiresAt(soon)).subtractPlain(2, Consistency.ALL);
-    assertEquals(10, db.counter("ending", Option.expiresAt(soon)).add(10));
-    assertEquals(110, Checks.result(db.async().counter("ending", HOUR).add(100)));
+    assertEquals(9, db.counter("ending", Option.expiresAt(soon)).add(10));
+    assertEquals(109, Checks.result(db.async().counter("ending", HOUR).add(100)));
     List<CounterPart> parts = counter.parts();
     assertEquals(List.of(8L, 100L, 1L), parts.stream().map(CounterPart::value).toList());
     assertEquals(Optional.of(soon), parts.get(0).expiresAt());
