@@ -2,6 +2,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { CollectionEvent, WatchEvent } from '@memdb/client';
+import { HOLDS_NO_CALLS } from '@memdb/client/tools';
 import { type DataContext, getDataClient } from '../data/data-context.js';
 import { streamWatchBatches, watchShutdownError } from '../data/watch-feed.js';
 import { callerKey, principalOfCall } from './caller.js';
@@ -25,13 +26,8 @@ export async function* watchCall(
   { values, signal }: HandlerContext,
 ): AsyncGenerator<Response, void, undefined> {
   try {
-    const watch = (await getDataClient(context, principalOfCall({ values }))).watch({
-      prefix,
-      from,
-      counters,
-      collections,
-      signal,
-    });
+    const options = { prefix, from, counters, collections, signal, [HOLDS_NO_CALLS]: true };
+    const watch = (await getDataClient(context, principalOfCall({ values }))).watch(options);
     for await (const events of streamWatchBatches(context, watch, values.get(callerKey))) {
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
       for (const event of events) yield responseOf(event);

@@ -10,6 +10,7 @@ import { Program, repository, runMemDb, temporaryDirectory } from '../e2e/memdb-
 
 const PATIENT = { timeoutMs: 30_000, connectTimeoutMs: 60_000 };
 const SESSION = { ttlMs: 30 * 60_000 };
+const NEED_NO_ROOM = ['leader.mjs', 'daily.mjs'];
 const MADE_UP_SESSIONS = 15_000;
 
 /** The programs of the guide's page, with what it says that they print. */
@@ -50,7 +51,7 @@ test("the guide's recipes work or change nothing in a full application with a de
 
   for (const recipe of RECIPES) {
     const { code, stdout, stderr } = await run(recipe);
-    if (recipe.file === 'leader.mjs') t.deepEqual([code, `${stdout}`], [0, recipe.output], stderr);
+    if (NEED_NO_ROOM.includes(recipe.file)) t.deepEqual([code, `${stdout}`], [0, recipe.output], stderr);
     else t.regex(stderr, /memory-full|OOM/, recipe.file);
   }
   t.deepEqual([await userOf('known'), await userOf('made-up')], ['grace', undefined]);
@@ -64,7 +65,7 @@ test("the guide's recipes work or change nothing in a full application with a de
   await using lock = await db.lock(lockName, { leaseMs: 60_000 });
   t.is(await db.deleteRange({ prefix: prefixOf('old') }), events);
   t.deepEqual([await db.tryLock(lockName), await lock.renew()], [undefined, true]);
-  for (const recipe of RECIPES) {
+  for (const recipe of RECIPES.filter(({ file }) => !NEED_NO_ROOM.includes(file))) {
     const { code, stdout, stderr } = await run(recipe);
     t.deepEqual([code, `${stdout}`], [0, recipe.output], `${recipe.file}: ${stderr}`);
   }

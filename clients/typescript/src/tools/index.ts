@@ -1,5 +1,6 @@
 /** What the command line and the manager show of a cluster and its keys. The reports are JSON documents. */
 
+export { HOLDS_NO_CALLS } from '../calls/key-watch.js';
 export { sendCommands } from '../calls/send-commands.js';
 export { ATTEMPT, type AttemptOption } from '../calls/serial-operation.js';
 export { resultsOf } from '../databases/many-keys.js';
