@@ -39,7 +39,7 @@ export const RUN_CATCH_UP = 1;
 /** Flag of a `readVersion` request: the requester's own version of the key is a tombstone. */
 export const HELD_TOMBSTONE = 1;
 /**
- * Flag of a `readVersion` request (cluster format 2): the requester has accepted a Paxos proposal for the key, other
+ * Flag of a `readVersion` request: the requester has accepted a Paxos proposal for the key, other
  * than a first one that skipped Prepare. The request's stamp field then holds the accepted ballot.
  */
 export const HELD_SERIAL = 2;

@@ -94,7 +94,7 @@ class SettingsMerger {
       this.problems.push({
         source,
         key: name,
-        message: `${name} = ${formatRawValue(raw)} must be ${setting.kind.allowed}`,
+        message: `${name} = ${formatRawValue(raw)} must be ${setting.kind.allowed}${setting.kind.advice ? `. ${setting.kind.advice}` : ''}`,
       });
       return;
     }

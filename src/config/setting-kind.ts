@@ -7,6 +7,8 @@ import { formatBytes, formatDurationMs, parseBytes, parseDurationMs } from './un
 export interface SettingKind<T> {
   /** Describes the valid values, worded to complete an error message that ends in "… must be". */
   readonly allowed: string;
+  /** A sentence that follows `allowed` in the refusal of a value. */
+  readonly advice?: string;
   /** Parses a value from TOML or text. Returns undefined if `raw` is invalid. */
   parse(raw: unknown): T | undefined;
   /** The highest value that a node supports. Older releases accepted more, so a higher value is lowered to this. */

@@ -68,6 +68,17 @@ test('connect fails as unavailable after connectTimeoutMs if no seed answers, na
   await fake.settle(db.close());
 });
 
+test('connect fails at once, and sends no call, if the format of the cluster is too old', async (t) => {
+  const fake = new FakeWorld();
+  fake.cluster.format = 7;
+  const db = fake.create();
+  for (const error of await Promise.all([db.set('key', 'value'), db.ready()].map((call) => fake.failure(call)))) {
+    t.like(error, { code: 'unsupported-version', outcome: 'not-applied' });
+    t.regex(error.message, /has format 7, and this client needs format 8/);
+  }
+  t.deepEqual(fake.cluster.requests, []);
+});
+
 test('connect fails at once if every seed refuses the access key', async (t) => {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) server.refusesKeys = true;

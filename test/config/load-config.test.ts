@@ -278,3 +278,7 @@ test('enabling compression without an LZ4 package is refused with advice on inst
   t.is(load(compressed, { machine: { ...machine, codec: () => 'lz4' } }).config.storage.compression, 'on');
   t.is(load('').config.storage.compression, 'off');
 });
+
+test('a cluster format that this release does not serve is refused with the way to upgrade', (t) => {
+  t.throws(() => load('[cluster]\nformat = 7'), { message: /from 8 to 9.*remove this setting, stop all nodes/ });
+});

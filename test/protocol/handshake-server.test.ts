@@ -2,6 +2,7 @@ import { createHmac } from 'node:crypto';
 import {
   decodeErrorBody,
   FEATURES_KNOWN,
+  Feature,
   FRAME_HEADER_BYTES,
   hmacSha512,
   MemDbError,
@@ -228,6 +229,15 @@ test('two nodes agree on the lower of their formats, also above 9, and with a re
   t.like(converse(clientHandshake({ versions: { min: 1, max: 2 } }), serverHandshake({ format: 9 })).client, {
     result: { version: 1 },
   });
+});
+
+test('a client that lacks a required feature is told to upgrade, and a node is not', (t) => {
+  const [server, features] = [() => serverHandshake({ clientFeatures: Feature.collections }), 511];
+  const { client } = converse(clientHandshake({ features }), server());
+  t.like(client, { kind: 'failed', error: { code: 'unsupported-version' } });
+  t.like(converse(clientHandshake({ features: 0x875fff }), server()).client, { kind: 'done' });
+  const node = { role: Role.node, keyId: 'peer', secret: nodeSecret, features };
+  t.like(converse(clientHandshake(node), server()).client, { kind: 'done' });
 });
 
 /** Points of small order on Curve25519 and its twist, and their non-canonical forms. */

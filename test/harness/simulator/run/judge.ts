@@ -134,7 +134,6 @@ export class Judge {
       cluster.awaitReady();
       await world.play(world.nowMs + SETTLE_MS);
     }
-    // A node that plays an older release may lack the feature.
     for (const follower of this.#stage.followers) follower.checkAgreement(cluster.members, 'at the end');
   }
 
