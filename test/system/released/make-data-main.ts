@@ -9,7 +9,8 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -71,14 +72,17 @@ async function killAll(): Promise<void> {
 }
 
 /** About the bytes in the log of the first node. The unused rest of a segment is zeros. */
-function loggedBytes(): number {
+async function loggedBytes(): Promise<number> {
   const log = join(directory, 'n1/log');
   const segments = readdirSync(log).filter((name) => name.endsWith('.seg'));
-  return segments.reduce((sum, name) => {
-    const bytes = readFileSync(join(log, name));
+  let sum = 0;
+  for (const name of segments) {
+    // A starting node removes its spare segments.
+    const bytes = await readFile(join(log, name)).catch(() => Buffer.alloc(0));
     const end = bytes.indexOf(Buffer.alloc(8192));
-    return sum + (end === -1 ? bytes.length : end);
-  }, 0);
+    sum += end === -1 ? bytes.length : end;
+  }
+  return sum;
 }
 
 /** Writes collections and atomic databases, and returns what the release answers to reads of them. */
@@ -139,10 +143,10 @@ if (!isConverting) {
   while ((await admin.admin.topology()).pending?.owners.includes(4) !== true) await setTimeout(1);
 } else {
   await killAll();
-  const before = loggedBytes();
+  const before = await loggedBytes();
   for (const number of [1, 2, 3]) start(number);
   // Only the conversion writes this much.
-  while (loggedBytes() < before + 60_000) await setTimeout(1);
+  while ((await loggedBytes()) < before + 60_000) await setTimeout(1);
 }
 await killAll();
 const expected: Expected = { madeAtMs: Date.now(), replies, acknowledged };

@@ -211,7 +211,10 @@ test('a node that meets an older release waits, says why, and logs no epoch and 
   old.formats.set('n3', 7);
   cluster.start(['n3']);
   cluster.start(['n1', 'n2']);
-  const stateOf = (name: string) => [cluster.node(name).topology?.epoch, cluster.node(name).store?.keyCount];
+  const stateOf = (name: string) => [
+    cluster.node(name).topology?.epoch,
+    cluster.node(name).store?.partitionVersions.rootDigestOf(0),
+  ];
   await world.play(world.nowMs + 2000);
   const before = MEMBERS.map(stateOf);
   await world.play(world.nowMs + 30_000);

@@ -15,7 +15,7 @@ export const STRINGS: readonly (readonly [key: string, value: string | undefined
   ['plain:Zürich', ''],
   ['plain:long', 'long '.repeat(4000)],
 ];
-export const COUNTERS = { plain: -(2n ** 60n), serial: 7n } as const;
+export const COUNTERS: { readonly plain: bigint; readonly serial: bigint } = { plain: -(2n ** 60n), serial: 7n };
 /** Serial keys that count up from 1 until the nodes are killed. The backup and the export precede them. */
 export const LEDGERS: readonly string[] = ['ledger:a', 'ledger:b', 'ledger:c', 'ledger:d'];
 
