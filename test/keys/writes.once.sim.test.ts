@@ -132,8 +132,8 @@ for (const isOverwritten of [true, false])
       write(request, ...rest);
     };
     t.deepEqual(
-      [session.set('n2', 'key', 'x').error?.outcome, finalValue()],
-      isOverwritten ? ['unknown', 'y'] : [undefined, 'x'],
+      [session.set('n2', 'key', 'x').error?.code, finalValue()],
+      isOverwritten ? ['operation-forgotten', 'y'] : [undefined, 'x'],
     );
     t.is(session.get('n3', 'key').counter, counter);
   });
