@@ -85,7 +85,7 @@ groups:
         labels: { severity: warning }
         annotations: { summary: "{{ $labels.instance }} finds zone {{ $labels.of }} {{ $value }} s behind" }
       - alert: MemDbOperationsFail
-        expr: sum without (operation, code, outcome) (rate(memdb_operations_failed_total[5m])) > 0.01 * sum without (operation, consistency) (rate(memdb_operations_total[5m]))
+        expr: sum without (operation, code, outcome) (rate(memdb_operations_failed_total{code!~"application-full|database-full"}[5m])) > 0.01 * sum without (operation, consistency) (rate(memdb_operations_total[5m]))
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "more than one request in a hundred fails at {{ $labels.instance }}" }
@@ -136,6 +136,11 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "database {{ or $labels.database_name $labels.database }} uses {{ $value | humanizePercentage }} of its limit at {{ $labels.instance }}, and nothing is evicted" }
+      - alert: MemDbApplicationFull
+        expr: sum by (job, cluster, application) (increase(memdb_application_writes_refused_total[5m])) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "application {{ $labels.application }} is refused writes at its limit: delete data, or raise the limit with memdb app set" }
       - alert: MemDbApplicationFilling
         expr: max by (job, cluster, application) (memdb_application_used_bytes / memdb_application_limit_bytes and memdb_application_limit_state > 0)
         for: 1m

@@ -23,7 +23,7 @@ import { applicationBytesWithin, DATA_PER_LIMIT_BYTE, dataBytesWithin } from '..
 import type { Span } from '../model/span.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
-import { oomErrorsOf, refusedRangesOf } from '../requests/refusal-counters.js';
+import { oomErrorsOf, refusedRangesOf, refusedWritesOf } from '../requests/refusal-counters.js';
 import { type ReplyError, refusal } from '../requests/replies.js';
 import type { ApplicationTally } from '../storage/index/application-tally.js';
 import { ApplicationUsage, type ApplicationUsageOptions } from './application-usage.js';
@@ -188,6 +188,7 @@ export class ApplicationLimits {
       this.#evicting.set(tally, evicting);
       this.#registerGauges(name);
       refusedRangesOf(this.#options.telemetry, name);
+      refusedWritesOf(this.#options.telemetry, name);
     }
     this.#chooseRelief();
     return limits;
@@ -254,6 +255,7 @@ export class ApplicationLimits {
   /** A client repeats the write unless the refusal is lasting: what the nodes free within seconds would leave the application full. */
   #refusalAtLimit(tally: ApplicationTally, hash: number): ReplyError {
     const { store, turn } = this.#options;
+    this.#countRefusal(tally);
     const purged = store.applications.isPurgeBlocked ? 0 : tally.deleted.total;
     const forgotten = tally.needsForgetting ? tally.forgettable.total : 0;
     // A running limiter expires again and again, so counters promise no more room than they take.
@@ -290,7 +292,19 @@ export class ApplicationLimits {
     if (databaseAt(view, start, length) !== 0) return undefined;
     const { limitBytes } = tally.application;
     if (tally.deleted.total < TOMBSTONE_SHARE * limitBytes || this.#usage.usedBy(tally) < limitBytes) return undefined;
-    return sets.ofHash(hash).coordinates && !store.lookup(hash, view, start, length) ? TOO_MANY_TOMBSTONES : undefined;
+    if (!sets.ofHash(hash).coordinates || store.lookup(hash, view, start, length)) return undefined;
+    this.#countRefusal(tally);
+    return TOO_MANY_TOMBSTONES;
+  }
+
+  /** A write was refused at the limit of this database, which may be that of an application. */
+  onDatabaseFull(database: number): void {
+    const tally = this.#options.store.applications.ownerOfDatabase(database);
+    if (tally !== undefined) this.#countRefusal(tally);
+  }
+
+  #countRefusal({ application }: ApplicationTally): void {
+    refusedWritesOf(this.#options.telemetry, application.name).value++;
   }
 
   tick(nowMs: number): void {

@@ -10,6 +10,12 @@ import { refusedRangesOf } from './refusal-counters.js';
 /** Error codes that a well-formed request can get. */
 const COMMON_ERROR_CODES = ['unavailable', 'overloaded'];
 const WRITE_ERROR_CODES = ['storage-full', 'memory-full'];
+/** In the metric, `memory-full` means the node. These are the labels for the limits of an application or a database, by message. */
+const CODES_OF_OWN_LIMITS: ReadonlyMap<string | undefined, string> = new Map([
+  [APPLICATION_FULL_MESSAGE, 'application-full'],
+  [TOO_MANY_TOMBSTONES_MESSAGE, 'application-full'],
+  [DATABASE_FULL_MESSAGE, 'database-full'],
+]);
 /** Rates are the mean of so many seconds, as in the manager. */
 const RATE_WINDOW_SECONDS = 10;
 
@@ -50,16 +56,12 @@ export class FailureCounts {
     const operation = operationName(opcode);
     // A read that finds a collection has its answer: MGET, an export and the key browser go on from there.
     if (operation === undefined || (code === 'wrong-type' && isRead(opcode))) return;
-    this.#getOrCreateCounter(operation, code, outcome).value++;
+    const ownLimit = code === 'memory-full' ? CODES_OF_OWN_LIMITS.get(message) : undefined;
+    this.#getOrCreateCounter(operation, ownLimit ?? code, outcome).value++;
     this.#recent[0].set(code, (this.#recent[0].get(code) ?? 0) + 1);
     if (application !== undefined) refusedRangesOf(this.#telemetry, application).value++;
     // A refused range, or a database at its own limit, does not say that this node refuses writes.
-    else if (
-      message !== DATABASE_FULL_MESSAGE &&
-      message !== APPLICATION_FULL_MESSAGE &&
-      message !== TOO_MANY_TOMBSTONES_MESSAGE
-    )
-      this.#totalsByErrorCode.set(code, this.total(code) + 1);
+    else if (ownLimit === undefined) this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }
 
   /** How many operations have failed with this code. */
@@ -86,7 +88,7 @@ export class FailureCounts {
     if (counter === undefined) {
       const labels = { operation, code, outcome };
       const help =
-        'Requests of clients that were answered with an error; of a batch, each item. Reads that found a collection do not count.';
+        'Requests of clients that were answered with an error; of a batch, each item. Reads that found a collection do not count. A limit below the node has the code application-full or database-full.';
       counter = this.#telemetry.counter('operations_failed_total', help, labels);
       this.#counters.set(key, counter);
     }

@@ -13,3 +13,8 @@ export function refusedRangesOf(telemetry: Telemetry, application: string): Coun
 export function oomErrorsOf(telemetry: Telemetry, database: number): Counter {
   return telemetry.counter('redis_oom_errors_total', 'OOM errors that Redis clients got.', { database });
 }
+
+export function refusedWritesOf(telemetry: Telemetry, application: string): Counter {
+  const help = 'Writes to either store of an application that were refused at its limit.';
+  return telemetry.counter('application_writes_refused_total', help, { application });
+}

@@ -32,6 +32,22 @@ staged(
   },
 );
 
+staged('the refusals of a full application count for it, and not for the node', {}, async (t, stage) => {
+  const shop = await createApplication(stage, 'shop', { memory: 2 ** 17 });
+  const total = (name: string, labels: Record<string, string>): number =>
+    stage.cluster.names.reduce((sum, node) => sum + (stage.cluster.ports(node).telemetry.metric(name, labels) ?? 0), 0);
+  const refused = (): number => total('application_writes_refused_total', { application: 'shop' });
+  for (const [store, operation] of [
+    [shop, 'set'],
+    [shop.atomic(), 'execute'],
+  ] as const) {
+    const before = refused();
+    for (let at = 0; !(await isRefused(store.set(`k${at}`, 'v'.repeat(10_000)))); ) at++;
+    t.true(refused() > before);
+    t.is(total('operations_failed_total', { operation, code: 'memory-full', outcome: 'not-applied' }), 0);
+  }
+});
+
 test('the alert on refused writes leaves out ranges, and nothing but reads', (t) => {
   const rule = /MemDbWritesRefused\n.*operation!~"([^"]+)"/.exec(read('etc/prometheus/memdb-alerts.yml'));
   const excluded = rule?.[1].split('|') ?? [];

@@ -89,7 +89,7 @@ export class GrowthLimits {
     const isOver =
       size !== undefined && !size.isRestoring && (evictor?.refuses(bytes) || isBeyond(budgets.limitOf(database), size));
     if (isOver && !(writer.isDraining && liveBytesOf(size.bytes, size.count) <= this.#ceilings[database]))
-      return 'database-full';
+      return this.#refuseAtLimit(database);
     const getsRoom = bytes <= this.#freedBytes || (evictor !== undefined && budgets.expectsRoom);
     if (!store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + this.#grownBytes + bytes)) this.#excessBytes = 0;
     else if (!getsRoom && this.canEvictFor?.(bytes) !== true) {
@@ -133,7 +133,12 @@ export class GrowthLimits {
 
   /** Why a long command was stopped that had this room. */
   refusalOfRoom(roomBytes: number, database: number): WriteRefusal {
-    return roomBytes === this.#roomWithinLimit(database) ? 'database-full' : 'memory-full';
+    return roomBytes === this.#roomWithinLimit(database) ? this.#refuseAtLimit(database) : 'memory-full';
+  }
+
+  #refuseAtLimit(database: number): WriteRefusal {
+    this.#applications.onDatabaseFull(database);
+    return 'database-full';
   }
 
   refusalOfLongWrite(

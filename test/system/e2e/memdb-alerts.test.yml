@@ -309,6 +309,23 @@ tests:
           - exp_labels: { severity: warning, application: shop }
             exp_annotations: { summary: "application shop uses 85% of its limit: delete data, or raise the limit with memdb app set" }
 
+  - name: a full application fires its own alert, and none of the node
+    interval: 1m
+    input_series:
+      - { series: 'memdb_application_writes_refused_total{instance="a1",application="shop"}', values: "0+60x10" }
+      - { series: 'memdb_application_writes_refused_total{instance="a2",application="shop"}', values: "0+60x10" }
+      - { series: 'memdb_application_writes_refused_total{instance="a1",application="cache"}', values: "0x10" }
+      - { series: 'memdb_operations_failed_total{instance="a1",operation="set",code="application-full",outcome="not-applied"}', values: "0+60x10" }
+      - { series: 'memdb_operations_total{instance="a1",operation="set",consistency="quorum"}', values: "0+100x10" }
+    alert_rule_test:
+      - alertname: MemDbApplicationFull
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, application: shop }
+            exp_annotations: { summary: "application shop is refused writes at its limit: delete data, or raise the limit with memdb app set" }
+      - { alertname: MemDbWritesRefused, eval_time: 10m, exp_alerts: [] }
+      - { alertname: MemDbOperationsFail, eval_time: 10m, exp_alerts: [] }
+
   - name: the index of ranges runs out of room at one node
     interval: 1m
     input_series:
