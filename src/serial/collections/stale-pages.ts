@@ -21,6 +21,8 @@ import { decodePageList, encodePageList, PRESENT } from './page-messages.js';
 
 /** Pages that wait for their roots are no concern below this share of the memory. */
 const WAITING_SHARE_MIN: number = 1 / 64;
+/** A second copy may pass `storage.max_memory` by this share of it, and by as much as the limit itself, up to these bytes. */
+const [RESERVE_SHARE, RESERVE_BYTES_MAX] = [1 / 10, 256 * 2 ** 20];
 const PAGES_PER_QUESTION = 8192;
 const PAUSE_MS = 200;
 const TERMS: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: 2000 };
@@ -30,7 +32,7 @@ export interface StalePagesOptions {
   readonly sets: ReplicaSets;
   readonly store: Store;
   readonly telemetry: Telemetry;
-  readonly pulls: { readonly awaitingRoom: Set<number> };
+  readonly pulls: { readonly awaitingRoom: Set<number>; readonly beyondReserve: Set<number> };
   readonly links: readonly (PeerLink | undefined)[];
   /** Whether this node runs a round of the key, which may need pages that no other node has yet. */
   readonly isProposing: (hash: number) => boolean;
@@ -56,6 +58,7 @@ export class StalePages {
   tick(nowMs: number): void {
     const { store, pulls, isProposing } = this.#options;
     const max = store.bounds.memoryBytesMax;
+    this.#holdPullsBeyondReserve(max);
     // A review holds up replication, which needs its turn between two of them.
     if (store.pages.underReview.size !== 0) this.#nextMs = nowMs + PAUSE_MS;
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
@@ -73,6 +76,23 @@ export class StalePages {
         pulls.awaitingRoom.delete(hash);
         this.#dropFreedPages(hash, 0);
       });
+    }
+  }
+
+  /** Such a pull goes on when the outdated copy has been dropped, or the limit is raised. */
+  #holdPullsBeyondReserve(max: number): void {
+    const { store, pulls, telemetry } = this.#options;
+    const { beyondReserve } = pulls;
+    if (max === 0 || store.liveBytes <= (1 + RESERVE_SHARE) * max + Math.min(max, RESERVE_BYTES_MAX)) {
+      if (beyondReserve.size !== 0) beyondReserve.clear();
+      return;
+    }
+    for (const { hash, bytes } of store.pages.awaitingRoots) {
+      if (bytes < WAITING_SHARE_MIN * max || beyondReserve.has(hash)) continue;
+      beyondReserve.add(hash);
+      const message =
+        'this node has no room to fetch the current copy of a database or collection beside its own: start the other replicas, or raise storage.max_memory and reload';
+      telemetry.log('error', 'catch-up-lacks-room', { message });
     }
   }
 

@@ -55,6 +55,26 @@ staged('it keeps its copy while no majority is known to have a newer one', OPTIO
   t.true(await hasAllValues(stage));
 });
 
+staged(
+  'without that majority it stops fetching at the end of its reserve, until it gets room',
+  OPTIONS,
+  async (t, stage) => {
+    await leaveBehind(stage);
+    stage.cluster.crash('n2', { powerLoss: false });
+    stage.cluster.start(['n3']);
+    while (stage.cluster.node('n3').store === undefined) await stage.pause(10);
+    const store = stage.cluster.node('n3').store as Store;
+    const oneCopyBytes = store.liveBytes;
+    store.bounds.memoryBytesMax = Math.round(oneCopyBytes / 2);
+    await stage.pause(20_000);
+    t.true(store.liveBytes < 1.4 * oneCopyBytes, `${store.liveBytes} of ${oneCopyBytes}`);
+    const key = databaseKeyPrefix(16);
+    t.true(acceptedCounterOf(store, key) < acceptedCounterOf(stage.cluster.node('n1').store as Store, key));
+    store.bounds.memoryBytesMax = MEMORY_BYTES;
+    t.true(await hasAllValues(stage));
+  },
+);
+
 staged('a replica that has dropped its copy is promoted only with --accept-empty', OPTIONS, async (t, stage) => {
   const { cluster, ports } = stage;
   await leaveBehind(stage);
