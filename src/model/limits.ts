@@ -167,8 +167,18 @@ export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
 
 /** How many decoded B+tree pages of collections are cached. */
 export const PAGES_CACHED_MAX = 2048;
-/** The longest reply of a command on a collection. */
-export const COLLECTION_REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
+/** The longest reply of a command or transaction, at a node that has the memory for it. */
+export const REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
+
+/**
+ * The same at a process with this `storage.max_memory`, or 0 for none. A reply takes about four times its size, and must fit the
+ * reserve beyond that limit (docs/reference/sizing.md#memory). The longest value always fits.
+ */
+export function replyBytesWithin(maxMemoryBytes: number): number {
+  const bytes = VALUE_BYTES_HARD_MAX + Math.floor(maxMemoryBytes / 2 ** 25) * 2 ** 20;
+  return maxMemoryBytes === 0 ? REPLY_BYTES_MAX : Math.min(bytes, REPLY_BYTES_MAX);
+}
+
 /** How much of a long reply is copied and sent in one turn. */
 export const REPLY_PART_BYTES_MAX: number = 1024 * 1024;
 

@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError, textBytes, withoutOutcome } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
+import { REPLY_BYTES_MAX } from '../model/limits.js';
 import { type Rights, rangeOf } from '../model/rights.js';
 import { type KeyCounts, keyEstimateOfDatabase } from '../node/key-counts.js';
 import { type Call, type Command, isAboutConnection } from '../redis/commands/core/command.js';
@@ -142,6 +143,7 @@ export class HttpCommands implements CommandRunner {
       range,
       format: this.#client.topology?.format ?? 0,
       nowMs: nowMs(),
+      replyBytesMax: REPLY_BYTES_MAX,
       version: 2,
       rights: granted && new CommandRights(granted, selected),
       mayBeStale: false,

@@ -65,7 +65,7 @@ test.serial('KEYS fails when its reply exceeds the size limit', async (t) => {
 test.serial('EXEC returns an error if thousands of reads of a long value make its reply too large', async (t) => {
   const ask = await filled(t, []);
   await ask(['SET', 'k', 'x'.repeat(2 ** 20)]);
-  t.regex(`${await ask(['MGET', ...Array(5000).fill('k')])}`, /^-TRYAGAIN the reply would exceed 512 MiB/);
+  t.regex(`${await ask(['MGET', ...Array(5000).fill('k')])}`, /^-ERR the reply would exceed/);
   await ask(['MULTI']);
   for (let count = 0; count < 10; count++) await ask(['MGET', ...Array(500).fill('k')]);
   t.regex(`${await ask(['EXEC'])}`, /^-ERR the transaction was run, but its replies exceed 512 MiB/);

@@ -6,7 +6,7 @@ import type { CommandContext } from '../commands/core/command-context.js';
 import { crossSlotError } from '../commands/core/command-facts.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/core/key-window.js';
 import { NULL_ARRAY, OK, RedisError, type Reply } from '../commands/core/reply.js';
-import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/core/reply-size.js';
+import { replyValueBytes } from '../commands/core/reply-size.js';
 import { bindFunction, callsFunction } from '../commands/functions/function-calls.js';
 import { changesLibraries, type Libraries, NO_LIBRARIES } from '../commands/functions/libraries.js';
 import { planOnKey, runWithoutKey } from './key-plans.js';
@@ -101,9 +101,9 @@ function routeOfPlan(
       at += parts.length;
       if (replies.length % CALLS_PER_TURN === 0) await context.database.pause();
     }
-    if (replyValueBytes(replies) <= REPLY_BYTES_MAX) return replies;
+    if (replyValueBytes(replies) <= context.replyBytesMax) return replies;
     return new RedisError(
-      `ERR the transaction was run, but its replies exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB and are left out`,
+      `ERR the transaction was run, but its replies exceed ${context.replyBytesMax / 2 ** 20} MiB and are left out`,
     );
   };
   const waits =

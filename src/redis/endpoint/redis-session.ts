@@ -2,7 +2,7 @@ import { flushTo, frameBytes, MemDbError, type OutgoingBuffer } from '@memdb/pro
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { LeanBuffer } from '../../model/lean-buffer.js';
-import { REDIS_READ_BYTES, SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
+import { REDIS_READ_BYTES, REPLY_BYTES_MAX, replyBytesWithin, SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { Rights } from '../../model/rights.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
@@ -10,7 +10,6 @@ import { splitReplies } from '../../requests/long-replies.js';
 import { type LongReply, type ReplyError, type ReplyTarget, refusal } from '../../requests/replies.js';
 import { Holding } from '../../server/admission/client-memory.js';
 import { type InputBudgets, LongInput } from '../../server/admission/long-input.js';
-import type { Store } from '../../storage/store.js';
 import type { ClientInfo } from '../admin/client-info.js';
 import { ConnectionTraffic } from '../admin/connection-traffic.js';
 import { InspectedRedisSession } from '../admin/inspected-session.js';
@@ -23,7 +22,6 @@ import { UnblockedError } from '../blocking/blocked-client.js';
 import type { ShardPort } from '../cluster/shard-port.js';
 import { isAboutConnection } from '../commands/core/command.js';
 import { EncodedReply, type Pushes, RedisError, type Reply, type Status } from '../commands/core/reply.js';
-import { REPLY_BYTES_MAX } from '../commands/core/reply-size.js';
 import { writeReply } from '../commands/core/resp-writer.js';
 import { findCommand, isReadOnlyCommand } from '../commands/table.js';
 import { encodeSome } from '../fast-path/encoded-request.js';
@@ -45,7 +43,6 @@ export interface RedisSessionContext extends RunnerContext, ConnectionContext {
   readonly admission: Admission;
   readonly inputs: InputBudgets;
   readonly traffic: Traffic;
-  readonly store: Store;
   readonly onCrossSlot: (client: ClientInfo) => void;
   readonly onClosed: (session: RedisSession) => void;
 }
@@ -62,13 +59,15 @@ const SUBSCRIBER_BEHIND_BYTES_MAX: number = 32 * MiB;
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 /** While a client is behind, output goes to its socket in pieces of this size, since each piece keeps a whole buffer. */
 const UNREAD_PIECE_BYTES: number = 48 * 1024;
+/** A connection may have this much more unsent than its longest reply. It is high since redis-py sends a whole pipeline first. */
+const PIPELINE_REPLY_BYTES: number = 256 * MiB;
 const TOO_MANY_REPLIES: ReplyError = refusal(
   'overloaded',
-  `the pending replies of this connection exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for less at a time`,
+  'the pending replies of this connection are too long; ask for less at a time',
 );
 const REPLY_TOO_LONG: ReplyError = refusal(
-  'overloaded',
-  `the reply would exceed ${REPLY_BYTES_MAX / MiB} MiB; ask for fewer keys`,
+  'batch-too-large',
+  'the reply would exceed what this node can hold; ask for fewer keys',
 );
 
 /**
@@ -237,7 +236,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget, NumberedRep
   }
 
   get saturation(): ReplyError | undefined {
-    if (this.#unsentReplyBytes <= REPLY_BYTES_MAX) return undefined;
+    const bytesMax = replyBytesWithin(this.#context.store.bounds.memoryBytesMax);
+    const gatheredBytes = this.#fast.gathered.bytes + this.#runner.bufferedReplyBytes;
+    if (
+      gatheredBytes <= bytesMax &&
+      this.#unsentReplyBytes <= Math.min(bytesMax + PIPELINE_REPLY_BYTES, REPLY_BYTES_MAX)
+    )
+      return undefined;
     return this.#order.pending === 1 && this.#pace === 'in-step' ? REPLY_TOO_LONG : TOO_MANY_REPLIES;
   }
 

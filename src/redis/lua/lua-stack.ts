@@ -1,4 +1,5 @@
 import { latin1Of, writeLatin1 } from '../../model/page.js';
+import { runningLimits } from '../commands/core/reply-size.js';
 import { FUEL_COSTS } from './fuel.js';
 import { STATE_BASE, STATE_TOP, STRING_BYTES, STRING_LENGTH, VALUE_BYTES, VALUE_TYPE } from './lua-layout.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
@@ -288,10 +289,9 @@ export class LuaStack {
    */
   chargeCopiedOutBytes(bytes: number): void {
     this.#chargedBytes += this.#chargeBudgetForCopy(bytes);
-    if (this.#chargedBytes > COPIED_OUT_BYTES_MAX)
-      this.raise(
-        `ERR this value is too long: a script may pass or return ${COPIED_OUT_BYTES_MAX / 2 ** 20} MiB at once`,
-      );
+    const bytesMax = Math.min(COPIED_OUT_BYTES_MAX, runningLimits.affordableBytes + 2 ** 20);
+    if (this.#chargedBytes > bytesMax)
+      this.raise(`ERR this value is too long: a script may pass or return ${bytesMax / 2 ** 20} MiB at once`);
   }
 
   /** Raises a Lua error in the form of a command's error: `{err = ...}`. */

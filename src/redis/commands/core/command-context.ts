@@ -174,6 +174,8 @@ export interface CommandContext extends Scope {
   readonly format: number;
   /** Unix milliseconds. */
   readonly nowMs: number;
+  /** The longest reply that this door can afford. */
+  readonly replyBytesMax: number;
   /** The RESP version in which replies are encoded. */
   readonly version: number;
   /** Undefined if the sender may do everything. */

@@ -13,7 +13,6 @@ import { checkedPattern, literalPrefix, matchesGlob } from '../core/glob.js';
 import type { KeySpace } from '../core/key-space.js';
 import { KeyConcurrencyLimiter } from '../core/key-window.js';
 import { OK, plainReply, RedisError, type Reply } from '../core/reply.js';
-import { REPLY_BYTES_MAX } from '../core/reply-size.js';
 import { typeName } from './keys.js';
 
 /**
@@ -65,9 +64,9 @@ function parseScanRequest(args: Arguments): ScanRequest {
   return { cursor: Number(cursor), pattern, count, type };
 }
 
-async function scanCluster(args: Arguments, { database }: CommandContext): Promise<Reply> {
+async function scanCluster(args: Arguments, { database, replyBytesMax }: CommandContext): Promise<Reply> {
   const { cursor, pattern, count, type } = parseScanRequest(args);
-  const found = new KeyList();
+  const found = new KeyList(replyBytesMax);
   let next = cursor;
   let pagesLeft = Math.max(SCAN_PAGES_MIN, count / COUNT_PER_PAGE);
   do {
@@ -87,8 +86,8 @@ async function keysOfType(database: Database, keys: readonly string[], pattern: 
   return matching.filter((_key, at) => types[at] === type);
 }
 
-async function listClusterKeys([pattern]: Arguments, { database }: CommandContext): Promise<Reply> {
-  const found = new KeyList();
+async function listClusterKeys([pattern]: Arguments, { database, replyBytesMax }: CommandContext): Promise<Reply> {
+  const found = new KeyList(replyBytesMax);
   for await (const keys of database.pages(literalPrefix(checkedPattern(pattern)))) {
     found.add(keys, pattern);
     if (found.isFull) throw new RedisError('ERR too many keys match for one reply; list them with SCAN');
@@ -99,10 +98,15 @@ async function listClusterKeys([pattern]: Arguments, { database }: CommandContex
 /** Collects the matching keys for one SCAN or KEYS reply, and tracks the reply's size. */
 class KeyList {
   readonly keys: string[] = [];
+  readonly #bytesMax: number;
   #bytes = 0;
 
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
   get isFull(): boolean {
-    return this.#bytes > REPLY_BYTES_MAX;
+    return this.#bytes > this.#bytesMax;
   }
 
   /** Adds the keys that match `pattern`. */

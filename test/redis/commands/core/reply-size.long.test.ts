@@ -5,6 +5,6 @@ test('an MGET that repeats the key of a large value is refused once its replies 
   const client = await startNodeClient(t);
   await client.send([['set', 'k', 'x'.repeat(2 ** 20)]]);
   const [refusal] = await client.send([['mget', ...Array(2000).fill('k')]]);
-  t.regex(refusal.slice(0, 100), /^-TRYAGAIN the reply would exceed 512 MiB; ask for fewer keys/);
+  t.regex(refusal.slice(0, 100), /^-ERR the reply would exceed .*; ask for fewer keys/);
   t.deepEqual(await client.send([['strlen', 'k']]), [`:${2 ** 20}\r\n`]);
 });
