@@ -87,7 +87,7 @@ test('a batch retries only the keys that the node refused', async (t) => {
 
 test('on a lost connection a getMany fails over, and the keys of a setMany fail with outcome unknown without a retry', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect();
+  const db = await fake.connect({ repeatWrites: false });
   await fake.settle(db.setMany(names.map((key) => [key, 'old'] as const)));
   fake.server(1).script = (request) => {
     if (request.opcode !== Opcode.getMany && request.opcode !== Opcode.setMany) return undefined;

@@ -35,7 +35,7 @@ test('an unanswered read fails with outcome not-applied', async (t) => {
 
 test('a write whose connection breaks fails at once with outcome unknown, and is never resent', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect();
+  const db = await fake.connect({ repeatWrites: false });
   for (const server of fake.cluster.servers) {
     server.script = (request) => {
       if (request.opcode !== Opcode.set) return undefined;
@@ -54,7 +54,7 @@ test('a write whose connection breaks fails at once with outcome unknown, and is
 
 test('a write that fails with outcome unknown is not sent again, even if the error is retryable', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect();
+  const db = await fake.connect({ repeatWrites: false });
   for (const server of fake.cluster.servers) {
     server.script = (request) => {
       if (request.opcode !== Opcode.delete) return undefined;

@@ -172,7 +172,7 @@ test('a read leaves a node that has answered another call and then frozen', asyn
 
 test('a read does not leave such a node ahead of an earlier write to its key', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect();
+  const db = await fake.connect({ repeatWrites: false });
   freezeAfterOneAnswer(fake, await coordinatorOf(fake, db, 'a'));
   await fake.settle(Promise.allSettled([db.set('a', '0'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
   t.is(db.stats.retries, 0);
@@ -235,7 +235,7 @@ test('a client waits for a slow reply while the node keeps sending other data', 
 
 test('requests that were not sent when their connection broke are sent elsewhere, writes too', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect({ maxInFlight: 1 });
+  const db = await fake.connect({ maxInFlight: 1, repeatWrites: false });
   const first = await coordinatorOf(fake, db, 'a');
   first.script = () => 'handled';
   const sent = db.set('a', 'sent');

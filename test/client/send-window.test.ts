@@ -58,7 +58,7 @@ test('while no node is connected, operations wait in a bounded queue and fail as
 
 test('a node that does not read is not sent more than maxRetainedBytes, and other nodes are not delayed', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect({ maxRetainedBytes: 65_536 });
+  const db = await fake.connect({ maxRetainedBytes: 65_536, silentAfterMs: 5000 });
   fake.world.pause('n1');
   const value = 'x'.repeat(20_000);
   const calls = Array.from({ length: 600 }, (_, index) =>
