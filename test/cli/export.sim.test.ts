@@ -93,3 +93,21 @@ staged(
     t.deepEqual(await Promise.all(['a', 'b', 'c'].map((key) => db.get(key))), ['v', 'v', 'v']);
   },
 );
+
+staged('an import judges expiry by the clocks of the nodes, not by its own', {}, async (t, stage) => {
+  const { db, memdb } = await application(stage, 'shop');
+  const clusterMs = stage.ports.clock.wallMs();
+  const lines = [
+    { key: 'at', expiresAt: new Date(clusterMs + 60_000) },
+    { key: 'for', ttl: '1m' },
+  ];
+  await memdb(['import', 'shop.jsonl'], {
+    nowMs: () => stage.ports.clock.wallMs() + 3_600_000,
+    isFile: () => true,
+    async *readChunks() {
+      for (const line of lines) yield Buffer.from(`${JSON.stringify({ store: 'main', value: 'v', ...line })}\n`);
+    },
+  });
+  for (const { key } of lines)
+    t.true(Math.abs(Number((await db.getVersion(key)).expiresAt) - clusterMs - 60_000) < 1000, key);
+});

@@ -585,6 +585,9 @@ test('export prints all readable entries, and names the counters that it cannot 
     counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }] }),
     admin: { status: async () => ({}), topology: async () => ({ highestNumber: 1 }) },
     contains: async () => false,
+    relayCommands: async (_key: unknown, commands: unknown[]) => ({
+      replies: commands.map(() => Buffer.from('$-1\r\n')),
+    }),
     session: { token: 1 },
   };
   const lines = '{"key":"k","value":"v"}\n{"counter":"under","value":"7"}\n';

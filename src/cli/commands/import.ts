@@ -12,8 +12,10 @@ import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis
 import { type ImportResult, importEntries } from '../../migrate/target/import-entries.js';
 import { ImportRoom } from '../../migrate/target/import-room.js';
 import { raiseStamps } from '../../migrate/target/raise-stamps.js';
+import type { ReadOptions } from '../../migrate/target/read-key.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CLIENT_COUNTER_MAX } from '../../model/lamport-clock.js';
+import { readClusterClock } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
 import { Place } from '../cluster/place.js';
@@ -76,11 +78,12 @@ export function registerImport(program: Command, context: CliContext): void {
       const server = options.from === undefined ? undefined : redisSourceOptions(options.from, options, context);
       const chosen = server?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const path = file ?? '-';
+      let nowMs = (): number => io.nowMs();
       const entriesOfFile = (selection: Selection, hooks?: FileHooks): AsyncIterable<EntryOrRejection> =>
         readFile(io.readChunks(path), {
           path,
           encoding: options.encoding,
-          nowMs: () => io.nowMs(),
+          nowMs,
           selection,
           needsEntries: options.mirror === true,
           ...hooks,
@@ -96,6 +99,8 @@ export function registerImport(program: Command, context: CliContext): void {
       context.mayWrite = true;
       await withClient(context, { ...options, needsQuorum: true }, async (client) => {
         const timeoutMs = options.timeout ?? TIMEOUT_MS;
+        // The times of a server's keys are already on this machine's clock.
+        if (server === undefined) nowMs = await readClusterClock(client, { timeoutMs, nowMs });
         const place = await Place.of(client);
         const selection = chosen.within(place.range, place.application);
         const redis = server && { ...server, selection };
@@ -108,8 +113,7 @@ export function registerImport(program: Command, context: CliContext): void {
         const omissions = new Omissions((text) => (report.json ? undefined : report.note(`memdb: ${text}`)));
         if (redis !== undefined) await warn();
         const room = await ImportRoom.open({
-          ...{ client, timeoutMs },
-          nowMs: () => io.nowMs(),
+          ...{ client, timeoutMs, nowMs },
           pause: (milliseconds) => io.pause(milliseconds),
           keepsExisting: options.ifAbsent === true,
           skipsSizeCheck: options.skipSizeCheck === true,
@@ -133,7 +137,7 @@ export function registerImport(program: Command, context: CliContext): void {
         };
         const onOrigin = (origin: Origin | undefined): Promise<void> => passTokens(context, client, origin, timeoutMs);
         const lines = redis === undefined ? entriesOfFile(selection, { beforeRdb, onOrigin }) : entriesOf(redis);
-        await copy(context, client, lines, selection, room, omissions, options);
+        await copy(context, { client, timeoutMs, nowMs }, lines, selection, room, omissions, options);
         const spared = options.mirror && selection.sparedStore;
         const [store, databases] = spared === 'main' ? ['main store', [0]] : ['Redis store', place.range.databases];
         if (spared && (await hasChosenKeys(client, selection, timeoutMs, databases)))
@@ -209,15 +213,14 @@ async function hasChosenKeys(
 
 async function copy(
   context: CliContext,
-  client: Client,
+  reading: ReadOptions,
   lines: AsyncIterable<EntryOrRejection>,
   selection: Selection,
   room: ImportRoom,
   omissions: Omissions,
   options: ImportOptions,
 ): Promise<void> {
-  const { io, report } = context;
-  const reading = { client, timeoutMs: options.timeout ?? TIMEOUT_MS, nowMs: () => io.nowMs() };
+  const [{ report }, { client }] = [context, reading];
   const mirror = options.mirror && new Mirror(reading);
   const showProgress = makeProgressPrinter(context);
   const result = await importEntries({
