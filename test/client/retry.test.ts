@@ -172,7 +172,7 @@ test('a read leaves a node that has answered another call and then frozen', asyn
 
 test('a read does not leave such a node ahead of an earlier write to its key', async (t) => {
   const fake = new FakeWorld();
-  const db = await fake.connect({ repeatWrites: false });
+  const db = await fake.connect({ repeatWrites: false, silentAfterMs: 5000 });
   freezeAfterOneAnswer(fake, await coordinatorOf(fake, db, 'a'));
   await fake.settle(Promise.allSettled([db.set('a', '0'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
   t.is(db.stats.retries, 0);
