@@ -54,6 +54,7 @@ const OPTIONS: Record<string, unknown[]> = {
   from: ['now', 'nonsense'],
   collections: [true, 'true'],
   counters: [true, 'true'],
+  skipCollections: [true],
   max: [5n, 5],
   keyPrefix: ['tenant:'],
   token: [7],
@@ -61,6 +62,7 @@ const OPTIONS: Record<string, unknown[]> = {
 /** The calls that need an option. */
 const NEEDED: Record<string, object> = {
   deleteRange: { prefix: 'k' },
+  entries: { skipCollections: true },
   tryAdd: { max: 5n },
   expire: { ttlMs: HOUR_MS },
 };

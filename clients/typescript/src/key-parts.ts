@@ -1,14 +1,10 @@
 import { isDate } from 'node:util/types';
 import { badArgument } from './request/failures.js';
+import { SEPARATOR } from './request/part-separator.js';
 
 /** A part of a key. Dates sort before integers, and those before strings, which sort by their code points. */
 export type KeyPart = string | number | bigint | Date;
 
-/**
- * Stands between two parts (docs/reference/ranges.md#keys-with-parts). Its `#` is below all that a string may go on with, so `a` comes
- * before `a0`. Its `:` ends a folder and a scope.
- */
-export const SEPARATOR = '#:';
 const EMPTY_STRING = '%';
 /** Each is written as the highest character of its run, followed by its code. That keeps their order. */
 const ESCAPED = /[\0-%:;]/g;
