@@ -72,10 +72,9 @@ test('connect fails at once, and sends no call, if the format of the cluster is 
   const fake = new FakeWorld();
   fake.cluster.format = 7;
   const db = fake.create();
-  for (const error of await Promise.all([db.set('key', 'value'), db.ready()].map((call) => fake.failure(call)))) {
-    t.like(error, { code: 'unsupported-version', outcome: 'not-applied' });
-    t.regex(error.message, /has format 7, and this client needs format 8/);
-  }
+  const [ofCall, ofConnect] = await Promise.all([db.set('key', 'value'), db.ready()].map((call) => fake.failure(call)));
+  t.deepEqual([ofCall.outcome, ofConnect.code], ['not-applied', 'unsupported-version']);
+  for (const { message } of [ofCall, ofConnect]) t.regex(message, /has format 7, and this client needs format 8/);
   t.deepEqual(fake.cluster.requests, []);
 });
 

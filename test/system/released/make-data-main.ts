@@ -94,7 +94,9 @@ async function writeCollections(): Promise<Expected['replies']> {
     const run = (line: string) => redis.call(...(line.split(' ') as [string]));
     const names = range(db === 0 ? 0 : isConverting ? 6000 : 1500).map((at) => `key:${at}`);
     for (let at = 0; at < names.length; at += 500)
-      await redis.mset(names.slice(at, at + 500).flatMap((name) => [name, `of ${name}`]));
+      await redis.mset(
+        names.slice(at, at + 500).flatMap((name) => [name, `of ${name}`.padEnd(isConverting ? 400 : 0)]),
+      );
     const fields = range(600).map((at) => `f${at} ${at}`);
     const writes = [`hset hash ${fields.join(' ')}`, 'sadd set a', 'zadd zset 1 a 2.5 b', 'rpush list a b c'];
     writes.push('xadd stream 1-1 f v', `set long ${'x'.repeat(9000)}`, `pexpire list ${YEARS_MS}`);
@@ -128,11 +130,10 @@ for (const [key, value] of STRINGS) {
 await db.counter('plain').add(COUNTERS.plain, { consistency: 'all' });
 await db.counter('serial').add(COUNTERS.serial, { consistency: 'serial' });
 const replies = hasCollections ? await writeCollections() : [];
-if (/^ +export /m.test(memdb('--help'))) writeFileSync(join(directory, 'export.jsonl'), memdb('export'));
-memdb('backup', '--to', 'backup');
-
 const acknowledged = LEDGERS.map(() => 0);
 if (!isConverting) {
+  if (/^ +export /m.test(memdb('--help'))) writeFileSync(join(directory, 'export.jsonl'), memdb('export'));
+  memdb('backup', '--to', 'backup');
   for (const [at, key] of LEDGERS.entries())
     void (async () => {
       while (await db.cas(key, acknowledged[at] === 0 ? undefined : `${acknowledged[at]}`, `${acknowledged[at] + 1}`))
@@ -146,7 +147,7 @@ if (!isConverting) {
   const before = await loggedBytes();
   for (const number of [1, 2, 3]) start(number);
   // Only the conversion writes this much.
-  while ((await loggedBytes()) < before + 60_000) await setTimeout(1);
+  while ((await loggedBytes()) < before + 300_000) await setTimeout(1);
 }
 await killAll();
 const expected: Expected = { madeAtMs: Date.now(), replies, acknowledged };
