@@ -9,7 +9,7 @@ import { WriteLoad } from './write-load.js';
 
 const INITIAL_CAPACITY = 256;
 
-/** This node has since coordinated a write to the key that needs fewer replicas. */
+/** Its connection has since made a write to the key that needs fewer replicas. */
 const FOLLOWED_BY_WEAKER = 1;
 const PATIENT = 2;
 
@@ -116,12 +116,13 @@ export class PendingWrites {
   isFollowedByWeaker(slot: number): boolean {
     return (this.#flags[slot] & FOLLOWED_BY_WEAKER) !== 0;
   }
-  /** Flags the writes to a key. None is above `counter`, that of the key's version or of its purge watermark. */
-  markFollowedByWeaker(key: KeyValue, counter: number): void {
+  /** Flags the writes of a connection to a key. None is above `counter`, that of the key's version or of its purge watermark. */
+  markFollowedByWeaker(session: object, key: KeyValue, counter: number): void {
     for (let index = 0; index < this.#size; index++) {
       const slot = this.slotAt(index);
       if (this.#lamportCounter[slot] > counter) return;
-      if (this.isWriteTo(key, slot)) this.#flags[slot] |= FOLLOWED_BY_WEAKER;
+      if (this.isWriteTo(key, slot) && this.#replyTarget[slot]?.session === session)
+        this.#flags[slot] |= FOLLOWED_BY_WEAKER;
     }
   }
   /** The slots of the writes that are not answered, in order. Not hot. */

@@ -47,6 +47,16 @@ function stage(nodes: number) {
   return { world, cluster, session, wait, begin, holdStream, overwrite, finalValue };
 }
 
+/** Makes each write at a node the repeat of an attempt that was sent at this Lamport counter. */
+function repeatAt(cluster: SimCluster, node: string, since: number): void {
+  const writes = cluster.node(node).replication?.writes as { write: (request: Request, ...rest: never[]) => void };
+  const write = writes.write.bind(writes);
+  writes.write = (request, ...rest) => {
+    Object.assign(request.terms, { since, bound: 2 ** 30 });
+    write(request, ...rest);
+  };
+}
+
 const outcomesOf = (replies: readonly BareReply[]): string[] => replies.map(({ error }) => error?.outcome ?? 'done');
 
 test('a write that a replica got by read repair, and has overwritten since, gets no second stamp', (t) => {
@@ -125,18 +135,61 @@ for (const isOverwritten of [true, false])
     session.set('n1', 'key', 'x');
     if (isOverwritten) t.is(overwrite('n3'), undefined);
     const { counter } = session.get('n3', 'key');
-    const writes = cluster.node('n2').replication?.writes as { write: (request: Request, ...rest: never[]) => void };
-    const write = writes.write.bind(writes);
-    writes.write = (request, ...rest) => {
-      Object.assign(request.terms, { since, bound: 2 ** 30 });
-      write(request, ...rest);
-    };
+    repeatAt(cluster, 'n2', since);
     t.deepEqual(
       [session.set('n2', 'key', 'x').error?.code, finalValue()],
       isOverwritten ? ['operation-forgotten', 'y'] : [undefined, 'x'],
     );
     t.is(session.get('n3', 'key').counter, counter);
   });
+
+test('the repeat of a deletion shuts out an earlier write, also if it finds the key deleted', (t) => {
+  const { world, cluster, session, begin, finalValue } = stage(3);
+  const since = session.to('n1').counter;
+  session.delete('n3', 'key', LEVEL.all);
+  for (const other of ['n2', 'n3']) world.cut('n1', other);
+  begin('n1', 'x');
+  repeatAt(cluster, 'n2', since);
+  // The first attempt is lost with its connection.
+  cluster.crash('n1', { powerLoss: false });
+  t.is(session.delete('n2', 'key').error, undefined);
+  world.heal();
+  cluster.start(['n1']);
+  cluster.awaitReady();
+  t.is(finalValue(), undefined);
+});
+
+test('a repeat does not remove the expiry that another client has given its value', (t) => {
+  const { cluster, session } = stage(3);
+  const since = session.to('n1').counter;
+  session.set('n1', 'key', 'x');
+  session.set('n3', 'key', 'x', LEVEL.quorum, 60_000);
+  repeatAt(cluster, 'n2', since);
+  t.is(session.set('n2', 'key', 'x').error?.code, 'operation-forgotten');
+});
+
+test('a repeat takes the expiry of an older value for no change', (t) => {
+  const { cluster, session, wait } = stage(3);
+  repeatAt(cluster, 'n1', session.to('n1').counter);
+  session.set('n1', 'key', 'short-lived', LEVEL.quorum, 100);
+  repeatAt(cluster, 'n2', session.to('n1').counter);
+  wait(200);
+  t.is(session.set('n2', 'key', 'x').error, undefined);
+});
+
+test('a write gets its second stamp although another connection has written the key at one since', (t) => {
+  const { world, cluster, session, wait, begin } = stage(3);
+  const other = new SimSession(cluster, 'other');
+  other.to('n1');
+  for (const node of ['n2', 'n3']) world.cut(node, 'n1', { oneWay: true });
+  session.to('n2').counter += 10_000;
+  session.set('n2', 'key', 'y');
+  const x = begin('n1', 'x');
+  other.set('n1', 'key', 'weak', LEVEL.one);
+  world.heal();
+  wait(500);
+  t.deepEqual(outcomesOf(x), ['done']);
+});
 
 test('the reads of a key that is written all the time are answered, and leave it plain', (t) => {
   const { world, cluster, session, wait } = stage(3);

@@ -1,5 +1,6 @@
 import { type Ballot, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import test from 'ava';
+import { NO_OWN_VERSIONS } from '../../src/keys/own-versions.js';
 import { isReplyError, type OnAnswer, SerialAcceptor, type SerialAcceptorOptions } from '../../src/serial/acceptor.js';
 import { Ballots } from '../../src/serial/ballots.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
@@ -55,6 +56,7 @@ test('an acceptor confirms an expiry only by its own clock and links, and then r
     ballots: new Ballots(1, 0),
     sets: { ofHash: () => ({ members: [1] }) },
     lamport: { current: 50 },
+    replica: { ownVersions: NO_OWN_VERSIONS },
     pulls: { dropDeferredPaxosState: () => {} },
     self: 1,
     generation: 3,

@@ -14,6 +14,15 @@ export const ONCE_MUTANTS: readonly Mutant[] = [
     replace: 'return false &&',
   },
   {
+    name: 'refused-repeat-promises-nothing',
+    why: 'The repeat of a deletion that finds its key deleted does not shut out the earlier writes of its client.',
+    test,
+    file: 'dist/src/serial/proposer.js',
+    find: 'terms.isRepeat ||',
+    replace: '',
+    also: [{ file: 'dist/src/serial/apply.js', find: 'return draft.hasValue &&', replace: 'return' }],
+  },
+  {
     name: 'pending-write-is-confirmed',
     why: 'A coordinator confirms a write to readers that it may still stamp again.',
     test,

@@ -49,7 +49,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     why: 'A serial key takes a repeat although it has changed since the first attempt.',
     workload: 'late-copies',
     file: 'dist/src/serial/apply.js',
-    find: 'stampCounter <= terms.since',
+    find: 'writtenCounter <= terms.since',
     replace: 'true',
   },
   {
