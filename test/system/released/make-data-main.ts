@@ -71,18 +71,19 @@ async function killAll(): Promise<void> {
   nodes = [];
 }
 
-/** About the bytes in the log of the first node. The unused rest of a segment is zeros. */
+const bytesBySegment = new Map<string, number>();
+
+/** About the bytes that the first node has logged, also in segments that are gone by now. The unused rest of a segment is zeros. */
 async function loggedBytes(): Promise<number> {
   const log = join(directory, 'n1/log');
   const segments = readdirSync(log).filter((name) => name.endsWith('.seg'));
-  let sum = 0;
   for (const name of segments) {
     // A starting node removes its spare segments.
     const bytes = await readFile(join(log, name)).catch(() => Buffer.alloc(0));
     const end = bytes.indexOf(Buffer.alloc(8192));
-    sum += end === -1 ? bytes.length : end;
+    bytesBySegment.set(name, Math.max(bytesBySegment.get(name) ?? 0, end === -1 ? bytes.length : end));
   }
-  return sum;
+  return [...bytesBySegment.values()].reduce((sum, bytes) => sum + bytes);
 }
 
 /** Writes collections and atomic databases, and returns what the release answers to reads of them. */
@@ -147,7 +148,7 @@ if (!isConverting) {
   const before = await loggedBytes();
   for (const number of [1, 2, 3]) start(number);
   // Only the conversion writes this much.
-  while ((await loggedBytes()) < before + 300_000) await setTimeout(1);
+  while ((await loggedBytes()) < before + 100_000) await setTimeout(1);
 }
 await killAll();
 const expected: Expected = { madeAtMs: Date.now(), replies, acknowledged };
