@@ -56,9 +56,9 @@ staged('a fixed window admits nothing once it has ended, and one of long ago is 
   t.deepEqual(await endingAt(nowMs - 300).tryAdd(1n, FIVE), { added: false, remaining: 0n, retryAfterMs: 0 });
   t.deepEqual(await endingAt(nowMs - 300).tryAdd(6n, FIVE), { added: false, remaining: 0n });
   t.like(await endingAt(nowMs + 5000).tryAdd(1n, FIVE), { added: true, remaining: 4n });
-  const error = await t.throwsAsync(endingAt(1_800_000_000).tryAdd(1n, FIVE));
+  const error = await t.throwsAsync(endingAt(nowMs - 600_000).tryAdd(1n, FIVE));
   t.like(error, { code: 'bad-request', outcome: 'not-applied' });
-  t.regex(error.message, /window of this add ended at 1970-01-21T20:00:00.000Z/);
+  t.regex(error.message, new RegExp(`window of this add ended at ${new Date(nowMs - 600_000).toISOString()}`));
 });
 
 staged('a plain subtraction frees a quota, also after it was deleted', THREE, async (t, { db }) => {

@@ -93,6 +93,7 @@ class Run extends RedisRun {
     await this.settle(this.#recipes.db.close());
     await restoreIntoNewCluster(this.cluster, this.ports, FOUNDERS);
     this.#recipes.db = this.#connect();
+    await this.settle(this.#recipes.onRestored());
     await this.#judge();
   }
 

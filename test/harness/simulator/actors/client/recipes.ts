@@ -188,6 +188,13 @@ export class Recipes {
     }
   }
 
+  /** A restore leaves out a counter at 0, so such a quota is new to its application again. */
+  async onRestored(): Promise<void> {
+    for (const quota of this.#usedQuotas)
+      if ((await this.db.counter(`seats-${quota}`).get(AT_REST)) === 0n && this.#held[quota] === 0n)
+        this.#usedQuotas.delete(quota);
+  }
+
   /** At rest, a range has all events, and exactly what a quota's value leaves is free. `consistency` reaches every node that runs. */
   async judge(consistency: 'all' | 'quorum'): Promise<void> {
     const { world, broken } = this.#context;
