@@ -81,6 +81,12 @@ const longValues = {
   set: async () => {},
   change: async () => ({ applied: true, beforeBytes: long, stamp }),
   relayChange: async () => ({ applied: true, before: long, value: long, stamp }),
+  relayCommands: async () => ({
+    applied: true,
+    replies: [Buffer.concat([Buffer.from(`$${long.length}\r\n`), long, Buffer.from('\r\n')])],
+    messages: [],
+    stamp,
+  }),
 };
 
 test('with a full memory budget, a write is still answered and a read fails individually', async (t) => {
