@@ -46,6 +46,12 @@ test('a small node, and a client that takes one frame, have lower limits, at whi
   }
 });
 
+test('a transaction that only reads is refused before it has built replies that are too long', (t) => {
+  const { replies, reads } = runOnLongString(Array(5000).fill(['get', 'k']), { isReadOnly: true, isOneFrame: true });
+  t.is(reads, 1);
+  t.regex(String(replies.at(-1)), /the reply would exceed 64 MiB/);
+});
+
 test('a transaction keeps no reply beyond its limit, and still runs and answers its further commands', (t) => {
   const { replies } = runOnLongString([...Array(5000).fill(['get', 'k']), ['set', 'k', 'short'], ['get', 'k']]);
   t.is(replies.filter((reply) => reply === VALUE).length, 511);
