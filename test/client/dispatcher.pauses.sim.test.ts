@@ -81,7 +81,7 @@ test('an add that has stopped waiting does not pass the deletion of its counter'
       const way = cluster.world.network.link('client', await proposerOf(db, cluster, 'key'));
       const counter = db.counter('visits', { consistency: 'serial' });
       way.detour(550);
-      const calls = [counter.add(100n).then(() => way.detour(0)), counter.delete(), counter.add(5n)];
+      const calls = [counter.add(100n), counter.delete(), counter.add(5n)];
       await pass(cluster, 100);
       way.detour(900);
       await Promise.all(calls);
