@@ -124,9 +124,11 @@ test('an invalid change is refused with a message that says how to fix it', asyn
   }
 });
 
-test('explain reports that the replicas agree after a refused Paxos write to an absent key', async (t) => {
+test('explain reports that the replicas agree after a serial deletion of an absent key, which a refused write leaves plain', async (t) => {
   const { world, db, change } = running(9);
   t.false((await change('never', { if: 'present', then: { set: 'x' } })).applied);
+  t.false((await world.settle(db.explain('never'), world.nowMs + 5000)).isSerial);
+  await change('never', { then: 'delete' });
   world.run(world.nowMs + 100);
   const { agreed, isSerial, bytes, why } = await world.settle(db.explain('never'), world.nowMs + 5000);
   t.deepEqual([agreed, isSerial, bytes], [true, true, undefined]);

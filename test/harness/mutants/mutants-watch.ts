@@ -91,8 +91,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     why: 'Each event carries the token of its whole reply, so a program that stops midway skips the rest.',
     workload: 'watch',
     file: STATE,
-    find: 'this.#eventOf(version, before)',
-    replace: 'this.#eventOf(version, this.token)',
+    find: 'this.#report(version, before, news)',
+    replace: 'this.#report(version, this.token, news)',
   },
   {
     name: 'watch-skips-what-a-log-got-while-away',

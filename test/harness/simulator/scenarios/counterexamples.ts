@@ -229,7 +229,8 @@ const COUNTEREXAMPLES: Readonly<Record<string, (seed: number) => void>> = {
     const [a] = stage.replicas;
     const deleted = setAndDelete(stage, a);
     ok(stage.purgeFor(200), 'the deletion is purged');
-    stage.replyTo(stage.cas(a, 'something else', 'never'));
+    // Only a repeat leaves a state when it fails.
+    stage.replyTo(stage.cas(a, 'something else', 'never', undefined, true));
     ok(stage.read(a).counter >= deleted, 'the stamp does not go back');
   },
 };

@@ -103,12 +103,18 @@ export class SerialStage {
   }
 
   /** Begins a `cas`; undefined stands for no value. */
-  cas(name: string, expected: string | undefined, value: string | undefined, timeoutMs: number = WAIT_MS): Pending {
+  cas(
+    name: string,
+    expected: string | undefined,
+    value: string | undefined,
+    timeoutMs: number = WAIT_MS,
+    isRepeated = false,
+  ): Pending {
     const pending: Pending = { reply: undefined };
     const client = this.session.to(name);
     const id = clientOperationId(++client.counter, ++this.#lastSession, 2);
     const values = { expected: bytesOf(expected), value: bytesOf(value) };
-    const request = { namespace: Namespace.key, key: this.key.bytes, ttlMs: 0, isRepeated: false, id, ...values };
+    const request = { namespace: Namespace.key, key: this.key.bytes, ttlMs: 0, isRepeated, id, ...values };
     client.serial(Opcode.cas, request, (reply) => Object.assign(pending, { reply }), timeoutMs);
     return pending;
   }
