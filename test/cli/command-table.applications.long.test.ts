@@ -366,6 +366,10 @@ seeded('a flush through Sentinel and TLS is named in log, metrics and backups, a
     /no keys in database 1 of shop's Redis store/,
   );
   for (const { at } of STORES) await run(`delete --prefix t: ${at} --yes`);
+  t.regex(
+    await errors(`restore ${from} --app shop --prefix t: --keep-secrets`, 2),
+    /--keep-secrets.*cannot be used with/,
+  );
   t.regex(await text(`restore ${from} --at 1 --app shop --prefix t:`), /^12 keys restored/);
   t.is(await db.get('only-main'), undefined);
   t.regex(await text(`restore ${from} --at 1 --app shop --store main --merge`), /^1 keys and 0 counters restored/);

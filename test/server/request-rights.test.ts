@@ -12,6 +12,7 @@ import {
   encodeCommands,
   encodeCounterAdd,
   encodeCounterGet,
+  encodeDatabasePagesRequest,
   encodeKeyChange,
   encodeMessage,
   encodeRangeRequest,
@@ -64,6 +65,7 @@ type Need =
   | 'backup'
   | 'range of database 1'
   | 'database 16'
+  | 'all of database 16'
   | 'admin'
   | 'state'
   | 'anything';
@@ -152,6 +154,7 @@ const ROWS: readonly Row[] = [
   ['backupRead', 'backup', () => encodeChunkRequest({ session: 1, id: 1, generation: 1, offset: 0, length: 1 })],
   ['backupClose', 'backup', () => encodeSessionRequest(1)],
   ['backupDone', 'backup', () => NO_BYTES],
+  ['databasePages', 'all of database 16', () => encodeDatabasePagesRequest({ database: 16, session: 0, chunk: 0 })],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'pause' })],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'set', name: 'database.16.max_memory', value: '0' })],
   ['epochPreview', 'admin', () => encodeRequest({ kind: 'pause' })],
@@ -166,6 +169,7 @@ function isAllowed(kind: Kind | 'viewer', need: Need, name: string, database: nu
   if (need === 'anything') return true;
   if (need === 'backup') return kind === 'full' || kind === 'reader' || kind === 'keeper';
   if (need === 'range of database 1') return may(kind, 'read', name, 1);
+  if (need === 'all of database 16') return keysOfAllKinds().rights(kind)?.allowsAll('read', 16) !== false;
   if (need === 'database 16') return keysOfAllKinds().rights(kind)?.allowsDatabase(16) !== false;
   const [access, what] = need.split(' ') as [Access, string];
   return may(kind, access, name, what === 'key' ? database : what === 'counter' ? 0 : undefined);
