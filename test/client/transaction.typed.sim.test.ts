@@ -93,3 +93,19 @@ staged('a conflict leaves no read of a transaction with an unhandled rejection',
     t.is(runs, 2, name);
   }
 });
+
+staged(
+  'a transaction refuses to move a value that a schema has changed, and moves its bytes',
+  {},
+  async (t, { db }) => {
+    const data = db.atomic();
+    await data.set('old', STORED);
+    const moveTyped = async (tx: Transaction) => {
+      const plans = tx.json(Plan);
+      await plans.set('new', (await plans.get('old')) as z.output<typeof Plan>);
+    };
+    await t.throwsAsync(data.transaction(moveTyped), { code: 'bad-request', message: /tx\.getBytes/ });
+    await data.transaction(async (tx) => tx.set('new', (await tx.getBytes('old')) as Uint8Array));
+    t.is(await data.get('new'), STORED);
+  },
+);
