@@ -6,7 +6,7 @@ import { IncidentRun } from './incident-run.js';
 
 /**
  * One zone writes a key twice, while it has not heard of the acknowledged writes of another. Neither write may be
- * answered before a majority has replaced those (docs/design/quorum.md#a-key-that-several-zones-write). Random faults
+ * answered before a majority has replaced those (docs/design/quorum.md#refusals). Random faults
  * hardly ever hide an acknowledged write from a whole zone.
  */
 export async function simulateDistantWrites(options: SimulateOptions): Promise<RunReport> {
