@@ -55,8 +55,8 @@ test('connect-redis keeps the sessions of a web server', async (t) => {
 
 test('keyv stores values with a TTL and in batches, and clears a namespace', async (t) => {
   const node = await startRedisNode(t);
-  const keyv = new Keyv(new KeyvRedis(node.redisUrl), { namespace: 'cache' });
-  const other = new Keyv(new KeyvRedis(node.redisUrl), { namespace: 'other' });
+  const keyv = new Keyv(new KeyvRedis(`${node.redisUrl}/16`), { namespace: 'cache' });
+  const other = new Keyv(new KeyvRedis(`${node.redisUrl}/16`), { namespace: 'other' });
   t.teardown(async () => {
     await Promise.all([keyv.disconnect(), other.disconnect()]);
   });
