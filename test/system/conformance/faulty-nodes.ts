@@ -26,6 +26,8 @@ export class FaultyNodes {
   readonly #cluster: FakeCluster;
   readonly #case: Case;
   readonly #ids: string[] = [];
+  /** The node that has left a read unanswered. It ignores pings too, since a read stays with a node that answers those. */
+  #silentNode = 0;
   #firstOpcode: number | undefined = undefined;
   /** A fault that is deferred until the next request. */
   #deferredFault: (() => void) | undefined = undefined;
@@ -37,6 +39,7 @@ export class FaultyNodes {
     this.firstRequest = new Promise((resolve) => {
       for (const server of cluster.servers) {
         server.script = (request) => {
+          if (request.opcode === Opcode.ping && this.#silentNode === server.number) return 'handled';
           if (request.opcode === Opcode.topology || request.opcode === Opcode.ping) return undefined;
           this.#onRequest(request);
           resolve();
@@ -62,6 +65,7 @@ export class FaultyNodes {
     const [name, code = name] = fault.split(':');
     switch (name) {
       case 'silence':
+        if (request.opcode === Opcode.get) this.#silentNode = request.server.number;
         return;
       case 'serve':
         serve(request);
