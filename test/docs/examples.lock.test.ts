@@ -1,3 +1,4 @@
+import { breakLock } from '@memdb/client/tools';
 import test from 'ava';
 import { lead } from '../../examples/leader.js';
 import { acquire } from '../../examples/lock.js';
@@ -20,7 +21,7 @@ test('the example leader works beyond its lease, and is told when it withdraws o
   withClient({}, async (db, cluster) => {
     const tokens: number[] = [];
     const stopper = new AbortController();
-    for (const end of [() => db.delete('a'), () => stopper.abort()]) {
+    for (const end of [() => breakLock(db, Buffer.from('a'), 'holder'), () => stopper.abort()]) {
       await lead(db, 'a', { leaseMs: 1000, signal: stopper.signal }, async ({ token, signal }) => {
         await pass(cluster, 2000);
         t.false(signal.aborted);

@@ -33,7 +33,11 @@ async function filled(t: Parameters<typeof portEntryPoint>[0], keys: readonly st
 function runOn(database: object, line: string) {
   const [name, ...given] = line.split(' ');
   const command = findCommand(name);
-  return (command?.phases ?? command?.serve)?.(given, { database, selected: 0 } as CommandContext);
+  return (command?.phases ?? command?.serve)?.(given, {
+    database,
+    selected: 0,
+    replyBytesMax: 2 ** 26,
+  } as CommandContext);
 }
 
 test.serial('a SCAN that finds no match reads only as many pages as COUNT allows, then returns a cursor', async (t) => {

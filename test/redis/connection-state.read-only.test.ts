@@ -29,7 +29,7 @@ const DECISIONS = [
   'EVAL_RO return(redis.call("get",KEYS[1])) 1 k',
   'WATCH k, UNWATCH',
   'MULTI, GET k, EXEC',
-  'MULTI, DEL none other, EXEC',
+  'MULTI, DEL none, EXEC',
 ];
 
 test('after READONLY a node without a quorum serves reads, but no conditional commands', async (t) => {

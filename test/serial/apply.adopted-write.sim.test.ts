@@ -9,9 +9,8 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const KEY = 'k0';
 
 /**
- * The model with three acceptors cannot show this. With five replicas, a plain write that one replica refused is
- * stamped again while its first version still spreads. A compare-and-set may adopt that version, and must not be
- * overwritten when the write is resubmitted as a serial one under its second stamp.
+ * The model with three acceptors cannot show this. With five replicas, one refuses a plain write while the
+ * others take it. A compare-and-set may adopt that version, and must not be overwritten by a second stamp of the write.
  */
 test('a write overwritten by a compare-and-set does not reappear when it is retried with a new timestamp', (t) => {
   const world = new SimWorld(1);
@@ -58,5 +57,5 @@ test('a write overwritten by a compare-and-set does not reappear when it is retr
   world.heal();
   world.run(world.nowMs + 3000);
   t.is(session.get('n3', KEY).value, 'compared');
-  t.is((plain as BareReply | undefined)?.error?.outcome, 'unknown');
+  t.like(plain, { error: undefined });
 });

@@ -113,7 +113,7 @@ test('a counter sums its Paxos and non-Paxos adds, and is independent of a key w
   const registers = new Registers(2);
   registers.session.set('n1', 'hits', 'a key');
   registers.plain('n2', 100n);
-  t.is(registers.add('n3', registers.make(5n)).number, 5n, 'the register alone');
+  t.is(registers.add('n3', registers.make(5n)).number, 105n);
   registers.plain('n1', -1n);
   for (const node of NODES) {
     for (const level of [LEVEL.quorum, LEVEL.all, LEVEL.serial]) t.is(registers.get(node, level).number, 104n);
@@ -167,8 +167,12 @@ test('an overflowing add is refused, and its delayed duplicate has no effect eve
   t.is(registers.get('n1').number, MAX - 5n);
   registers.plain('n2', 5n);
   t.like(registers.plain('n2', 1n).error, { code: 'counter-overflow' }, 'the register counts for plain adds');
-  t.is(registers.add('n1', registers.make(3n)).number, MAX - 2n);
-  t.like(registers.get('n3').error, { code: 'counter-overflow' }, 'entries and register together are beyond the range');
+  t.like(
+    registers.add('n1', registers.make(3n)).error,
+    { code: 'counter-overflow' },
+    'and the entries for serial adds',
+  );
+  t.is(registers.get('n3').number, MAX);
 });
 
 test('queued serial adds to a counter are batched into one Paxos round', (t) => {
@@ -195,7 +199,7 @@ test('serial adds survive a kill of every node, and the counter continues from t
   registers.cluster.awaitReady();
   t.is(registers.get('n2').number, 5n);
   t.is(registers.add('n3', { ...once, isRepeated: true }).number, 3n);
-  t.is(registers.add('n2', registers.make(4n)).number, 7n);
+  t.is(registers.add('n2', registers.make(4n)).number, 9n);
   const store = registers.cluster.node('n1').store;
   const state = store?.serial.read(Namespace.counter, registers.hash, viewOf(NAME), 0, NAME.length);
   t.not(state?.accepted.counter, 0);

@@ -22,7 +22,8 @@ async function addAtQuorum(cluster: SimCluster): Promise<void> {
 
 /** A call of each kind. The type makes a new kind take part in all of these tests. */
 const CALLS: Readonly<Record<RequestKind, Call>> = {
-  writes: (db) => db.set('k:plain', 'v'),
+  // A hot key would become serial.
+  writes: (db, { world }) => db.set(`k:${Math.round(world.nowMs) % 50}`, 'v'),
   reads: (db) => db.get('k:plain'),
   counterAdds: (_db, cluster) => addAtQuorum(cluster),
   counterReads: (db) => db.counter('c').get(),
