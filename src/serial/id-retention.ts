@@ -8,7 +8,7 @@ import { DEDUPLICATION_IDS_PER_QUEUED_OPERATION, SERIAL_REMEMBERED_IDS } from '.
 export const DEDUPLICATION_ID_RETENTION_MS = 30_000;
 
 /** An id counts as recent for one to two times this long. That exceeds a client's default timeout. */
-export const RECENT_ID_MS = 2500;
+const RECENT_ID_MS = 2500;
 
 /**
  * For this long after a peer is lost or a retry arrives, all ids that are not old count as recent.

@@ -109,7 +109,9 @@ async function program(cluster: Cluster, application: string, db: Client): Promi
   const results: unknown[] = [await saveReport(db), await db.cas('stock', '3', '2'), await db.get('session')];
   for (const name of ['views', 'ids', 'mixed', 'quota', 'window']) {
     const counter = db.counter(name);
-    results.push(name, await counter.parts(), await counter.add(1n, SERIAL));
+    // A copy leaves out the adds that sum to 0.
+    const parts = (await counter.parts()).filter(({ value }) => value !== 0n);
+    results.push(name, parts, await counter.add(1n, SERIAL));
     await counter.add(20n, QUORUM);
     const { added, remaining } = await counter.tryAdd(1n, { max: 15n });
     results.push(added, remaining, await counter.get());

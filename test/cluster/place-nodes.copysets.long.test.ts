@@ -37,9 +37,9 @@ function record(server: number, zones = 1, process = 1): NodeRecord {
   };
 }
 
-function founded(servers: number, zones = 1): WireTopology {
+function founded(servers: number, zones = 1, hasOneOrder = true): WireTopology {
   const records = range(servers).map((server) => record(server, zones));
-  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 256, replicationFactor: 3 }, 5);
+  return composeFirstEpoch(new Uint8Array(16), records, { partitions: 256, replicationFactor: 3, hasOneOrder }, 5);
 }
 
 function after(topology: WireTopology, ...requests: ReconfigurationRequest[]): WireTopology {
@@ -110,7 +110,8 @@ for (const zones of [1, 3]) {
 
 test('processes pair up when one server after the other gets more, and nothing moves on the other servers', (t) => {
   for (const servers of [3, 6]) {
-    let topology = founded(servers);
+    // With one order, a single node of each copyset is first.
+    let topology = founded(servers, 1, false);
     for (const count of [2, 4, 5]) {
       for (const server of range(servers)) {
         const own = (of: WireTopology): string[] => {
@@ -143,7 +144,8 @@ test('an older cluster stays scattered until a rebalance, which can be aborted a
   t.is(mostPeers(upgraded), 11);
   const begun = beginReconfiguration(upgraded, [REBALANCE]);
   t.true(isTakenUp(begun, REBALANCE));
-  t.deepEqual(abortReconfiguration(begun).settings, upgraded.settings);
+  const aborted = abortReconfiguration(begun);
+  t.deepEqual([placementOf(aborted), aborted.owners], ['scattered', upgraded.owners]);
   const halted = abortReconfiguration(advanceReconfiguration(begun));
   t.false(isTakenUp(halted, REBALANCE));
   for (const done of [after(upgraded, REBALANCE), after(halted, REBALANCE)])
