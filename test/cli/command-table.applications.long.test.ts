@@ -198,9 +198,8 @@ seeded('counters and locks are in the main store', async (t) => {
   await using _held = await db.lock('job', { leaseMs: 600_000 });
   for (const option of ['--try', '--wait 300ms']) await run(`lock job --app shop --lease 1s ${option} -- true`, 3);
   for (const status of [0, 3]) await run('lock daily --app shop --once-per 1d -- true', status);
-  await db.lock('stuck', { leaseMs: 600_000 });
-  await run('lock stuck --app shop --break');
-  await run('lock stuck --app shop --try -- true');
+  await run('lock daily:period --app shop --break');
+  t.false(await db.contains('daily:period'));
   for (const command of ['counter get n', 'lock job true', 'watch --counters'])
     t.regex(await errors(`${command} --app shop --database 1`, 2), /belong to no database/);
 });
