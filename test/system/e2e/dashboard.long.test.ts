@@ -465,7 +465,7 @@ async function showsFullDatabase(
   const write = () =>
     Promise.allSettled(Array.from({ length: 20 }, (_, at) => db.database(18).set(`k${at}`, 'x'.repeat(10_000))));
   await repeatUntilShown(write, health(page, 'Requests fail'));
-  await repeatUntilShown(write, page.getByText(/operations a second fail with memory-full/));
+  await repeatUntilShown(write, page.getByText(/operations a second fail with database-full/));
   await page.getByText(/Database 18 has reached 9\d % of its limit/).waitFor();
   for (const width of [1920, 1400, 1200, 1024, 800, 400]) {
     await page.setViewportSize({ width, height: 900 });

@@ -26,7 +26,7 @@ import { sourceAt, sourceOptions } from './redis-source.js';
 
 /**
  * What import and export read and write, with a second Redis in the place of an atomic database. So the server judges the
- * files and commands, whichever features a cluster has. `REDIS_SERVER` names another server.
+ * files and commands. `REDIS_SERVER` names another server.
  */
 
 const DEBUG = ['--enable-debug-command', 'yes', '--repl-diskless-sync-delay', '0'];
@@ -39,7 +39,9 @@ function respOf(reply: RespValue): string {
 }
 
 /** Redis has no versions of keys. Nobody else writes here, so one version serves, and a guard always holds. */
-function inRedis([name, ...given]: CommandWords): CommandWords[] {
+function inRedis([name, ...given]: CommandWords, hasExpiries: boolean): CommandWords[] {
+  if (textOf(name) === 'hpexpiretime' && !hasExpiries)
+    return [['eval', `return {${given.slice(3).map(() => -1)}}`, '0'].map(textBytes)];
   if (textOf(name) === UNCHANGED) return [];
   if (textOf(name) === 'memdb.versions') return [['eval', 'return {1}', '0'].map(textBytes)];
   return [[textBytes(textOf(name).replace('memdb.xclaim', 'xclaim')), ...given]];
@@ -51,11 +53,12 @@ async function targetAt(t: ExecutionContext, port: number, hasExpiries: boolean)
   const connection = await RedisConnection.open(source.address, source);
   t.teardown(() => connection.close());
   const relayCommands = async (_key: unknown, commands: readonly CommandWords[]) => ({
-    replies: (await connection.pipeline(commands.flatMap(inRedis))).map((reply) => textBytes(respOf(reply))),
+    replies: (await connection.pipeline(commands.flatMap((words) => inRedis(words, hasExpiries)))).map((reply) =>
+      textBytes(respOf(reply)),
+    ),
   });
   return {
     ...{ client: { relayCommands } as unknown as Client, call: connection.attempt, timeoutMs: 60_000, nowMs: Date.now },
-    features: { consumerGroups: true, fieldExpiries: hasExpiries, libraries: true },
     omissions: new Omissions(() => {}),
     room: {
       async *admit(lines: AsyncIterable<EntryOrRejection>) {
