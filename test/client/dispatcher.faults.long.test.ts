@@ -1,9 +1,9 @@
 import { resultsOf } from '@memdb/client/tools';
 import { MemDbError, Opcode } from '@memdb/protocol';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import type { SimRandom } from '../harness/simulator/world/sim-random.js';
-import type { FakeRequest, FakeServer } from '../harness/support/fake-server.js';
+import type { FakeCluster, FakeRequest, FakeServer } from '../harness/support/fake-server.js';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
 const decoder = new TextDecoder();
@@ -11,10 +11,32 @@ const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
 
 /** The outcome of every write, keyed by its unique value. */
 class Ledger {
+  /** The attempts that arrived, leaving out those that were marked as repeats. */
   readonly received: Map<string, number> = new Map();
   readonly refused: Map<string, number> = new Map();
   /** In the order in which servers applied them. */
   readonly applied: string[] = [];
+  repeats = 0;
+  readonly #last: Map<string, { value: string; stamp: number }> = new Map();
+
+  /** Applies one attempt under its terms (docs/design/quorum.md#repeats), or returns its refusal. */
+  write(cluster: FakeCluster, { terms }: FakeRequest, key: string, value: string): MemDbError | undefined {
+    const last = this.#last.get(key);
+    if (terms.isRepeat) this.repeats++;
+    cluster.counter = Math.max(cluster.counter, terms.floor) + 1;
+    if (cluster.counter > terms.bound) return new MemDbError('clock-ahead', 'The bound is passed.');
+    if (terms.isRepeat && last?.value === value) return undefined;
+    if (last !== undefined && last.stamp > terms.since)
+      return new MemDbError('operation-forgotten', 'The key has changed.', { outcome: 'not-applied' });
+    this.#last.set(key, { value, stamp: cluster.counter });
+    this.applied.push(value);
+    return undefined;
+  }
+}
+
+function answerSet(request: FakeRequest, refusal: MemDbError | undefined): void {
+  if (refusal === undefined) request.session.sendStamp(request, true);
+  else request.session.sendError(request, refusal.code, { outcome: refusal.outcome });
 }
 
 /** Misbehaves at random, but never lies: refused writes are not applied, and the others apply in arrival order. */
@@ -24,19 +46,20 @@ function misbehave(fake: FakeWorld, server: FakeServer, ledger: Ledger, random: 
   };
   const later = (call: () => void): void => fake.world.at(fake.world.nowMs + random.below(30), call);
   const apply = (request: FakeRequest): (() => void) => {
-    if (request.opcode === Opcode.set) ledger.applied.push(decoder.decode(request.value));
     const { key } = request;
-    if (request.opcode === Opcode.set) fake.cluster.values.set(key, request.value);
-    const value = fake.cluster.values.get(key);
-    return () => {
-      if (request.opcode === Opcode.set) request.session.sendStamp(request, true);
-      else request.session.sendValue(request, value);
-    };
+    if (request.opcode === Opcode.get) {
+      const value = fake.cluster.values.get(key);
+      return () => request.session.sendValue(request, value);
+    }
+    const refusal = ledger.write(fake.cluster, request, key, decoder.decode(request.value));
+    if (refusal === undefined) fake.cluster.values.set(key, request.value);
+    else if (!request.terms.isRepeat) note(ledger.refused, decoder.decode(request.value));
+    return () => answerSet(request, refusal);
   };
   server.script = (request) => {
     if (request.opcode !== Opcode.set && request.opcode !== Opcode.get) return undefined;
     const value = decoder.decode(request.value);
-    if (request.opcode === Opcode.set) note(ledger.received, value);
+    if (request.opcode === Opcode.set && !request.terms.isRepeat) note(ledger.received, value);
     if (!random.chance(badness)) {
       apply(request)();
       return 'handled';
@@ -46,7 +69,7 @@ function misbehave(fake: FakeWorld, server: FakeServer, ledger: Ledger, random: 
       case 1:
       case 2: {
         const codes = ['overloaded', 'not-replica', 'wrong-epoch', 'unavailable', 'shutting-down'] as const;
-        note(ledger.refused, value);
+        if (!request.terms.isRepeat) note(ledger.refused, value);
         request.session.sendError(request, codes[random.below(codes.length)] ?? 'overloaded');
         break;
       }
@@ -80,7 +103,8 @@ interface Outcome {
   readonly result: 'done' | MemDbError;
 }
 
-test('under random faults a client reports true outcomes, repeats no sent write, keeps order and leaks nothing', async (t) => {
+async function checkCalls(t: ExecutionContext, repeatWrites: boolean): Promise<void> {
+  let repeats = 0;
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const fake = new FakeWorld(3, seed);
@@ -88,7 +112,11 @@ test('under random faults a client reports true outcomes, repeats no sent write,
       const ledger = new Ledger();
       network.behaviour.retainChance = 0.1;
       network.behaviour.splitChance = 0.5;
-      const db = await fake.connect({ connectionsPerNode: 1 + random.below(2), maxInFlight: 1 + random.below(20) });
+      const db = await fake.connect({
+        connectionsPerNode: 1 + random.below(2),
+        maxInFlight: 1 + random.below(20),
+        repeatWrites,
+      });
       const badness = random.chance(0.3) ? 0.5 : 0.05;
       for (const server of fake.cluster.servers) misbehave(fake, server, ledger, random, badness);
 
@@ -125,7 +153,7 @@ test('under random faults a client reports true outcomes, repeats no sent write,
       t.true(fake.world.nowMs - startMs < 500, 'every operation ended by its time limit');
 
       for (const server of fake.cluster.servers) {
-        server.script = () => undefined;
+        misbehave(fake, server, ledger, random, 0);
         fake.world.resume(`n${server.number}`);
       }
       await fake.pass(3000);
@@ -134,12 +162,15 @@ test('under random faults a client reports true outcomes, repeats no sent write,
         const times = ledger.received.get(value) ?? 0;
         const refusals = ledger.refused.get(value) ?? 0;
         t.true(times <= refusals + 1, `${value} was sent ${times} times and refused ${refusals} times`);
+        t.is(ledger.applied.indexOf(value), ledger.applied.lastIndexOf(value), `${value} was applied twice`);
         const isApplied = ledger.applied.includes(value);
         if (result === 'done') {
           const isOverwritten = outcomes
             .slice(at + 1)
             .some((later) => later.value[0] === value[0] && later.result === 'done');
-          t.true(isApplied || (refusals > 0 && isOverwritten), `${value} was acknowledged and not applied`);
+          // Of its unfinished writes to a key, a client repeats only the last.
+          const mayBeSkipped = isOverwritten && (repeatWrites || refusals > 0);
+          t.true(isApplied || mayBeSkipped, `${value} was acknowledged and not applied`);
           if (isApplied) done.push(value);
         } else {
           t.true(result instanceof MemDbError);
@@ -153,6 +184,7 @@ test('under random faults a client reports true outcomes, repeats no sent write,
       }
       t.is(db.stats.inProgress, 0);
       t.is(db.stats.queued, 0);
+      repeats += ledger.repeats;
       t.is(await fake.settle(db.set('a', 'at last').then(() => db.get('a'))), 'at last');
       await fake.settle(db.close());
       t.is(
@@ -162,30 +194,37 @@ test('under random faults a client reports true outcomes, repeats no sent write,
     }),
     { numRuns: 60, includeErrorInReport: true },
   );
-});
+  t.is(repeats > 0, repeatWrites);
+}
 
-test('under random faults a batch has a result for every key, and not-applied keys have no effect', async (t) => {
+async function checkBatch(t: ExecutionContext, repeatWrites: boolean): Promise<void> {
+  let repeats = 0;
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const fake = new FakeWorld(3, seed);
       const { random } = fake.world;
-      const db = await fake.connect({ timeoutMs: 300 });
-      const applied = new Set<string>();
+      const db = await fake.connect({ timeoutMs: 300, repeatWrites });
+      const ledger = new Ledger();
       for (const server of fake.cluster.servers) {
         server.script = (request) => {
-          if (request.opcode !== Opcode.setMany) return undefined;
+          // A key that is repeated becomes a set of its own.
+          if (request.opcode !== Opcode.setMany && request.opcode !== Opcode.set) return undefined;
           if (random.chance(0.1)) {
             request.session.connection.destroy();
             return 'handled';
           }
           if (random.chance(0.1)) return 'handled';
-          request.session.sendBatch(request, (entry) => {
-            if (random.chance(0.1)) return { kind: 'error', error: new MemDbError('overloaded', 'Again.') };
-            if (random.chance(0.05)) return { kind: 'error', error: new MemDbError('timeout', 'Who knows.') };
-            t.false(applied.has(entry.key), `${entry.key} was applied twice`);
-            applied.add(entry.key);
-            return server.serveEntry(request, entry);
-          });
+          const write = (key: string): MemDbError | undefined => {
+            if (random.chance(0.1)) return new MemDbError('overloaded', 'Again.');
+            if (random.chance(0.05)) return new MemDbError('timeout', 'Who knows.');
+            return ledger.write(fake.cluster, request, key, key);
+          };
+          if (request.opcode === Opcode.set) answerSet(request, write(request.key));
+          else
+            request.session.sendBatch(request, (entry) => {
+              const error = write(entry.key);
+              return error === undefined ? server.serveEntry(request, entry) : { kind: 'error', error };
+            });
           return 'handled';
         };
       }
@@ -195,6 +234,9 @@ test('under random faults a batch has a result for every key, and not-applied ke
         results.map(({ key }) => key),
         keys,
       );
+      const applied = new Set(ledger.applied);
+      t.is(applied.size, ledger.applied.length, 'a key was applied twice');
+      repeats += ledger.repeats;
       for (const { key, error } of results) {
         if (error === undefined) t.true(applied.has(key as string));
         else if (error.outcome === 'not-applied') t.false(applied.has(key as string));
@@ -204,4 +246,15 @@ test('under random faults a batch has a result for every key, and not-applied ke
     }),
     { numRuns: 40, includeErrorInReport: true },
   );
-});
+  t.is(repeats > 0, repeatWrites);
+}
+
+for (const repeatWrites of [true, false]) {
+  const faults = `under random faults, ${repeatWrites ? 'with' : 'without'} repeats,`;
+  test(
+    `${faults} a client reports true outcomes, applies no write twice, keeps order and leaks nothing`,
+    checkCalls,
+    repeatWrites,
+  );
+  test(`${faults} a batch has a result for every key, and not-applied keys have no effect`, checkBatch, repeatWrites);
+}

@@ -1,6 +1,6 @@
 import { type ErrorCodeName, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import type { FakeServer } from '../harness/support/fake-server.js';
+import type { FakeRequest, FakeServer } from '../harness/support/fake-server.js';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
 function refuse(server: FakeServer, code: ErrorCodeName, count: number = Number.POSITIVE_INFINITY): void {
@@ -264,4 +264,27 @@ test('a node that announces its shutdown gets no new requests, and its pending r
   t.is(first.requests.length, count);
   await fake.settle(write);
   t.is(db.stats.unknown, 0);
+});
+
+test('a draining connection ends once no write needs its late answer', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  const probes: FakeRequest[] = [];
+  for (const server of fake.cluster.servers)
+    server.script = (request) => {
+      if (request.opcode === Opcode.ping && fake.cluster.requests.length > 1) return undefined;
+      if (request.opcode === Opcode.ping) probes.push(request);
+      return 'handled';
+    };
+  const write = db.set('key', 'value');
+  while (fake.cluster.requests.length < 2) await fake.pass(10);
+  const [first, repeat] = fake.cluster.requests.sort((one, other) => one.terms.floor - other.terms.floor);
+  for (const probe of probes) probe.session.sendBody(probe, probe.body);
+  first.session.sendGoodbye('shutting-down');
+  await fake.pass(10);
+  t.true(first.server.sessions.has(first.session));
+  repeat.server.serve(repeat);
+  await fake.settle(write);
+  await fake.settle(db.close());
+  t.false(first.server.sessions.has(first.session));
 });

@@ -23,7 +23,7 @@ import {
   ServerHandshake,
   setRequestTtlMs,
   setRequestValueStart,
-  termsBytes,
+  Terms,
   type WireTopology,
   writeErrorReply,
   writeGoodbye,
@@ -70,6 +70,7 @@ export interface FakeRequest {
   readonly ttlMs: number;
   /** A copy of all that follows the header, without the terms. */
   readonly body: Uint8Array;
+  readonly terms: Terms;
   /** The entries of a batch request. */
   readonly entries: readonly { readonly key: string; readonly value: Uint8Array }[];
 }
@@ -338,7 +339,7 @@ export class FakeSession implements ConnectionHandler {
     const opcode = frameOpcode(view, frame);
     const correlation = frameCorrelation(view, frame);
     const plain = opcode === Opcode.topology || opcode === Opcode.ping;
-    const request = this.#read(opcode, bytes, view, frame, end - termsBytes(view, frame));
+    const request = this.#read(opcode, bytes, view, frame, end);
     if (this.server.script(request) === 'handled') return;
     if (plain) {
       const body = opcode === Opcode.topology ? encodeTopology(cluster.topology()) : undefined;
@@ -349,7 +350,9 @@ export class FakeSession implements ConnectionHandler {
     this.server.serve(request);
   }
 
-  #read(opcode: number, bytes: Uint8Array, view: DataView, frame: number, end: number): FakeRequest {
+  #read(opcode: number, bytes: Uint8Array, view: DataView, frame: number, frameEnd: number): FakeRequest {
+    const terms = new Terms();
+    const end = terms.read(view, frame, frameEnd);
     const entries: { key: string; value: Uint8Array }[] = [];
     let level = 0;
     let ttlMs = 0;
@@ -392,6 +395,7 @@ export class FakeSession implements ConnectionHandler {
       value,
       ttlMs,
       body: Uint8Array.prototype.slice.call(bytes, frame + FRAME_HEADER_BYTES, end),
+      terms,
       entries,
     };
     if (isData) this.server.requests.push(request);

@@ -11,6 +11,8 @@ final class Link {
   static final int DIAL_MS = 3000;
   /** How long the node may take to close its side after this side was closed. */
   private static final int CLOSE_MS = 1000;
+  /** How often a draining connection checks whether a call still needs one of its late replies. */
+  private static final int DRAIN_CHECK_MS = 100;
   /** The connection is closed when the node owes so many replies for which no caller waits any more. */
   private static final int ABANDONED_MAX = 32_768;
 
@@ -66,6 +68,7 @@ final class Link {
   private final Map<Integer, Owed> owed = new LinkedHashMap<>();
   private final Loop.Timer dialTimer;
   private final Loop.Timer closeTimer;
+  private final Loop.Timer drainTimer;
   /** Runs while sending is paused because the node is overloaded. */
   private final Loop.Timer restTimer;
   private State state = State.DIALING;
@@ -86,6 +89,7 @@ final class Link {
     this.owner = owner;
     dialTimer = engine.loop.timer(this::giveUpDialing);
     closeTimer = engine.loop.timer(this::hangUp);
+    drainTimer = engine.loop.timer(this::endWhenIdle);
     restTimer = engine.loop.timer(() -> engine.dispatcher.operations.pump(this));
     transport = new Transport(engine, this, address);
     engine.links.add(this);
@@ -228,6 +232,7 @@ final class Link {
     state = State.CLOSED;
     dialTimer.stop();
     closeTimer.stop();
+    drainTimer.stop();
     restTimer.stop();
     engine.loop.afterwards(transport::destroy);
     engine.loop.soon(() -> {
@@ -353,7 +358,11 @@ final class Link {
 
   private void endWhenIdle() {
     if (state != State.DRAINING || inFlight > 0 || closeTimer.isSet()) return;
-    if (owed.values().stream().anyMatch(reply -> reply.late != null && reply.late.isAwaited())) return;
+    if (owed.values().stream().anyMatch(reply -> reply.late != null && reply.late.isAwaited())) {
+      // The write may end at another node, and this connection may never hear anything again.
+      drainTimer.after(DRAIN_CHECK_MS);
+      return;
+    }
     transport.end();
     closeTimer.after(CLOSE_MS);
   }

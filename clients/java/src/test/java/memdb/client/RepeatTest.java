@@ -217,6 +217,22 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
+  void aDrainingConnectionEndsOnceNoWriteNeedsItsLateAnswer() {
+    connect();
+    node(1).isMute = true;
+    CompletableFuture<Void> write = async.set("k", "v");
+    FakeNode.Asked first = asked(1);
+    Link link = engine.loop.get(() -> engine.dispatcher.routes.nodes.get(0).up);
+    tick(70);
+    FakeNode.Asked repeat = write(2, "k=v", REPEAT);
+    first.goodbye();
+    untilStatistics("the goodbye is read", statistics -> statistics.connections() == 2);
+    repeat.confirm();
+    result(write);
+    passUntil("the connection ends", () -> engine.loop.get(() -> !engine.links.contains(link)));
+  }
+
+  @Test
   void aWriteIsNotSentAgainOnceItsTimeHasPassedByTheWallClock() {
     connect();
     CompletableFuture<Void> write = async.set("k", "v");
