@@ -1,4 +1,4 @@
-import { byteText, decodeLockLine, isLineOfKey, isLockEdit, Removal } from '@memdb/protocol';
+import { byteText, decodeLockLine, encodeCommands, isLineOfKey, isLockEdit, Removal, textBytes } from '@memdb/protocol';
 import { isConditionMet } from '../model/apply-change.js';
 import { beginsLikeLine } from '../storage/index/changed-locks.js';
 import type { Store } from '../storage/store.js';
@@ -14,6 +14,13 @@ export function editsLock({ task, change: { value } }: SerialOperation): boolean
   return task === 'execute' && isLockEdit(value.bytes, value.view, value.start, value.start + value.length);
 }
 
+/** Whether an `execute` is a single `GET`, with which the Java client reads a lock. */
+function onlyReads({ task, key, change: { value } }: SerialOperation): boolean {
+  if (task !== 'execute') return false;
+  const read = encodeCommands([[textBytes('get'), key.subarray()]], value.bytes[value.start]);
+  return Buffer.compare(read, value.subarray()) === 0;
+}
+
 /**
  * Refuses a write that would replace or delete a held lock, and returns whether it has
  * (docs/design/transactions-and-locks.md#writes-leave-a-lock-alone). Hot path.
@@ -27,6 +34,7 @@ export function refuseWriteToLock(
   const { task, key, change } = operation;
   if (!draft.hasValue || head.hasRoot || head.expiresAtMs !== 0 || task === 'add') return false;
   if (!beginsLikeLine(value.view, value.start, value.start + value.length) || editsLock(operation)) return false;
+  if (onlyReads(operation)) return false;
   if (task === 'change' && !isConditionMet(change, head, true, value)) return false;
   if (!isLineOfKey(decodeLockLine(value.subarray()) ?? [], key.subarray())) return false;
   const { applications, changedLocks } = context.store;

@@ -1,5 +1,5 @@
 import type { Client, Lock } from '@memdb/client';
-import { breakLock } from '@memdb/client/tools';
+import { breakLock, sendCommands } from '@memdb/client/tools';
 import test from 'ava';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { all, clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
@@ -186,6 +186,19 @@ test('no write or deletion ends a lock, and a copy of its value is data', (t) =>
     t.deepEqual([await other.tryLock('order:1'), await held.renew()], [undefined, true]);
     await held.release();
     await t.notThrowsAsync(other.set('order:1', 'data'));
+  }));
+
+test('an execute may read a lock, as the Java client does, but not write it as well', (t) =>
+  withClient({}, async (db) => {
+    const held = await db.lock('a');
+    const key = Buffer.from('a');
+    const read = ['get', key];
+    const [line] = await sendCommands(db, key, [read], true);
+    t.deepEqual([line], await sendCommands(db, key, [read], false));
+    const write = ['del', key];
+    t.regex(await failureOf(sendCommands(db, key, [read, write], true)), /holds a lock/);
+    t.regex(await failureOf(sendCommands(db, key, [write, read], true)), /holds a lock/);
+    t.true(await held.renew());
   }));
 
 test('no eviction ends a lock', (t) =>

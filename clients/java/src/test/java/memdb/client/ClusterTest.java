@@ -523,12 +523,12 @@ class ClusterTest {
     for (int caller = 0; caller < 2; caller++) callers.add(threads.submit(load::contend));
     Supplier<Boolean> hasFailed = () -> callers.stream().anyMatch(Future::isDone);
     Checks.until("the load runs", () -> load.written.size() >= 300 || hasFailed.get());
-    awaitTurnsOfBothClients();
+    awaitTurnsOfBothClients(callers);
     assertTrue(ProcessHandle.of(Long.getLong("cluster.victim")).orElseThrow().destroyForcibly());
     Checks.until("the client notices", () -> db.statistics().connections() == 2);
     int before = load.written.size();
     Checks.until("writes succeed again", () -> load.written.size() >= before + 300 || hasFailed.get());
-    awaitTurnsOfBothClients();
+    awaitTurnsOfBothClients(callers);
     load.isOver = true;
     callers.forEach(Checks::result);
     threads.shutdown();
@@ -545,11 +545,13 @@ class ClusterTest {
     assertEquals(Optional.empty(), db.quorumGet("kill/1", Option.allReplies()).awaitQuorum(Duration.ofSeconds(1)));
   }
 
-  private static void awaitTurnsOfBothClients() {
+  private static void awaitTurnsOfBothClients(List<Future<?>> callers) {
     ListOf<String> turns = db.list("contest/turns");
     long before = turns.size();
-    Checks.until("both clients get the lock", () -> String.join(" ", turns.range(before, -1))
-        .matches(".*Java.*TypeScript.*Java.*TypeScript.*"));
+    Checks.until("both clients get the lock", () -> {
+      callers.stream().filter(Future::isDone).forEach(Checks::result);
+      return String.join(" ", turns.range(before, -1)).matches(".*Java.*TypeScript.*Java.*TypeScript.*");
+    });
   }
 
   private static final class Load {
