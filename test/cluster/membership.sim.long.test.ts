@@ -1,5 +1,6 @@
 import test from 'ava';
 import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
@@ -122,7 +123,7 @@ test('the member view shows a stopped node as left and a crashed one as dead, ea
 test('a node of another protocol version logs the mismatch, disturbs no member, and joins once it is upgraded', (t) => {
   const world = new SimWorld(9);
   const lines: { readonly name: string; readonly line: RecordedLine }[] = [];
-  const versions = { n4: { min: 2, max: 2 } };
+  const versions = { n4: { min: FORMAT_HIGHEST + 1, max: FORMAT_HIGHEST + 1 } };
   const cluster = new SimCluster(world, {
     nodes: 4,
     initialMembers: 3,
@@ -143,7 +144,10 @@ test('a node of another protocol version logs the mismatch, disturbs no member, 
     t.is(name, 'n4');
     t.is(line.event, 'peer-handshake-failed');
     t.is(line.fields.code, 'unsupported-version');
-    t.regex(String(line.fields.message), /speaks protocol versions 1 to 1, the peer 2 to 2. Upgrade the older side/);
+    t.regex(
+      String(line.fields.message),
+      new RegExp(`speaks protocol versions 1 to ${FORMAT_HIGHEST}, the peer \\d+ to \\d+. Upgrade the older side`),
+    );
   }
   cluster.crash('n4', { powerLoss: false });
   versions.n4.min = 1;

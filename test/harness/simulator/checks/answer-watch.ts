@@ -2,6 +2,7 @@ import { Consistency, Flag, isFenced, Opcode, partitionOfHash } from '@memdb/pro
 import { isQuorum, quorumOf } from '../../../../src/cluster/epochs/quorum.js';
 import { Replies, type ReplyTarget } from '../../../../src/requests/replies.js';
 import type { Request } from '../../../../src/requests/request.js';
+import type { SerialOperation } from '../../../../src/serial/operation.js';
 import { Operations } from '../../../../src/server/operations.js';
 import { Session } from '../../../../src/server/session.js';
 import type { SimCluster } from '../world/sim-cluster.js';
@@ -124,7 +125,8 @@ for (const method of ['run', 'runSerially', 'runCounter'] as const) {
   Operations.prototype[method] = function (this: Operations, request: Request, further?: unknown): void {
     const { watch, name = '' } = watched.get(this.prefetchTarget ?? this) ?? {};
     const { target, correlation } = request;
-    const call = watch?.begin(name, request);
+    const awaitsAll = method === 'runSerially' && (further as SerialOperation).awaitsAll;
+    const call = awaitsAll ? undefined : watch?.begin(name, request);
     const output = outputOf(target);
     if (call === undefined) calls.get(output)?.delete(correlation);
     else calls.set(output, (calls.get(output) ?? new Map<number, Call>()).set(correlation, call));
