@@ -14,8 +14,10 @@ export class FollowedPrefixes {
   #all: PrefixSet | undefined;
   #generationEndMs = 0;
   #grownMs: number = Number.NEGATIVE_INFINITY;
+  #purgedLsnWhenGrown = 0;
 
-  add(prefixes: readonly Uint8Array[], nowMs: number): void {
+  /** `purgedLsn` says how far purges have erased this log so far. */
+  add(prefixes: readonly Uint8Array[], nowMs: number, purgedLsn: number): void {
     for (const prefix of prefixes) {
       const text = byteText(prefix);
       if (this.#newer.has(text)) continue;
@@ -23,13 +25,14 @@ export class FollowedPrefixes {
       if (this.#older.has(text)) continue;
       this.#all = undefined;
       this.#grownMs = nowMs;
+      this.#purgedLsnWhenGrown = purgedLsn;
     }
     if (this.#newer.size > 4 * LOG_PREFIXES_MAX) this.#newer = new Set(coveringPrefixes(this.#newer));
   }
 
-  /** Whether a watch may just have come back, whose expired values nobody has looked after. */
-  hasNew(nowMs: number): boolean {
-    return nowMs - this.#grownMs < NEW_FOR_MS;
+  /** If a watch may just have come back: how far purges had erased the log while nobody looked after its expired values. Else 0. */
+  unwatchedPurgeLsn(nowMs: number): number {
+    return nowMs - this.#grownMs < NEW_FOR_MS ? this.#purgedLsnWhenGrown : 0;
   }
 
   matches(bytes: Uint8Array, start: number, length: number): boolean {
