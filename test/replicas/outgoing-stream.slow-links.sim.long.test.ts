@@ -236,9 +236,12 @@ test('a Paxos round that deletes an expired value ends, and does not hang, when 
   const { world, cluster } = scene;
   const pending = (): number =>
     cluster.names.reduce((sum, name) => sum + (cluster.node(name).replication?.serial.coordinator.pending ?? 0), 0);
-  // A round deletes an expired value only while watches follow the log.
+  // A round deletes an expired value only while watches follow its key.
   for (const name of cluster.names) {
-    Object.defineProperty(cluster.node(name).store?.partitionVersions, 'expiredKeptMs', { value: 60_000 });
+    Object.defineProperties(cluster.node(name).store?.partitionVersions, {
+      expiredKeptMs: { value: 60_000 },
+      watchedKeys: { value: { matches: () => true } },
+    });
   }
   let isOver = false;
   contest.set(

@@ -149,7 +149,9 @@ test('a zone that is cut off serves consistency one, refuses the rest, and deliv
 
 test('writes of all zones to one plain key complete within a few round trips', async (t) => {
   const stage = new ZonesStage(40, { nodes: 3 });
-  const clients = [await stage.client('a'), await stage.client('b'), await stage.client('c')];
+  // Clients that repeat their writes would make so hot a key serial.
+  const plain = { repeatWrites: false };
+  const clients = [await stage.client('a', plain), await stage.client('b', plain), await stage.client('c', plain)];
   const writes = Array.from({ length: 300 }, async (_, index) => {
     await stage.pause(3 * index);
     return stage.roundTripsOf(() => clients[index % 3].set('hot', `${index}`));
