@@ -205,9 +205,9 @@ export class Replica {
     const flags = stored === 'superseded' ? VERSION_UNCONFIRMED : 0;
     if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, KEY_IS_SERIAL_ERROR);
     else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, this.#refusal);
-    else if (stored === 'durable' || lastLsn <= durableLsn)
+    else if (stored !== 'stored' || lastLsn <= durableLsn)
       this.#replies.begin(target, Opcode.repair, flags, correlation, 0);
-    else this.#repliesAwaitingDurability.holdReply(lastLsn, NO_DEADLINE, target, Opcode.repair, flags, correlation, 0);
+    else this.#repliesAwaitingDurability.holdReply(lastLsn, NO_DEADLINE, target, Opcode.repair, 0, correlation, 0);
   }
 
   /** Whether the last version that found no room only has to wait for the next log file. */

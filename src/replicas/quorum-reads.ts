@@ -75,6 +75,14 @@ export class QuorumRead extends QuorumRequest {
     return this.holders & ~this.unconfirmed;
   }
 
+  /**
+   * Whether the replica at index `at` has a newer version, for which the others lack room. It counts for the result all the same, since
+   * a majority without it has just shown that nothing newer was acknowledged.
+   */
+  isLeftOut(at: number): boolean {
+    return (this.leftOut & (1 << at)) !== 0;
+  }
+
   /** Counts the replica at index `at` as a holder of the result. */
   confirm(at: number): void {
     this.holders |= 1 << at;
@@ -249,11 +257,12 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   onReadRepairAcknowledged(link: PeerLink, view: DataView, start: number, end: number): void {
     const read = this.matchReply(link, view, start, end);
     if (read?.isRepairing !== true) return;
-    if ((frameFlags(view, start) & VERSION_UNCONFIRMED) !== 0) {
+    const at = read.set.members.indexOf(link.number);
+    if ((frameFlags(view, start) & VERSION_UNCONFIRMED) !== 0 && !read.isLeftOut(at)) {
       this.onSuperseded(read);
       return;
     }
-    read.confirm(read.set.members.indexOf(link.number));
+    read.confirm(at);
     read.target?.trace?.markStage(`written back to node ${link.number}`);
     this.advance(read);
   }
