@@ -449,7 +449,8 @@ export class StorageMix {
     const keptLsn = random.chance(0.5) ? store.syncedLsn : least + random.below(store.syncedLsn - least + 1);
     if (keptLsn < least || keptLsn === 0) return;
     const lastLsn = store.lastLsn;
-    const erased = world.purge({ partition, counter: this.#tick(), keptLsn, cutoffMs: this.#nowMs });
+    // The model purges only keys, as the watermarks of old logs do.
+    const erased = world.purge({ partition, counter: this.#tick(), keptLsn, cutoffMs: this.#nowMs }, true);
     if (store.lastLsn === lastLsn) return;
     this.#purgedLsns[partition] = keptLsn;
     const watermark = store.partitionVersions.watermarkOf(partition);
