@@ -118,6 +118,8 @@ async function databaseToSelect(
   if (database !== undefined || app !== undefined || !range.isAll) return database;
   const doubt = atomic ? undefined : await doubtAboutAtomic(key, options, context);
   if (doubt === undefined) return ATOMIC_DATABASE;
+  // The settings for Sentinel are no URL, and need not name a database.
+  if (options.sentinel) return undefined;
   const message = `${doubt}. Say which database you mean: --atomic for ${ATOMIC_DATABASE}, which behaves as a single Redis, or --database 0 for programs that already use that`;
   throw new CliError('usage', ExitCode.usage, message);
 }
