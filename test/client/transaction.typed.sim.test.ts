@@ -102,7 +102,7 @@ staged(
     await data.set('old', STORED);
     const moveTyped = async (tx: Transaction) => {
       const plans = tx.json(Plan);
-      await plans.set('new', (await plans.get('old')) as z.output<typeof Plan>);
+      await plans.set('new', rename(await plans.get('old')));
     };
     await t.throwsAsync(data.transaction(moveTyped), { code: 'bad-request', message: /tx\.getBytes/ });
     await data.transaction(async (tx) => tx.set('new', (await tx.getBytes('old')) as Uint8Array));

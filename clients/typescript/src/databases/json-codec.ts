@@ -5,7 +5,7 @@ import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
 import { JsonMerge, jsonOf } from './json-merge.js';
-import { differences, nameOf, type Path, type Shape, shapeAt, shapeOf, shapeOfJson } from './json-shape.js';
+import { differences, nameOf, type Part, type Path, type Shape, shapeAt, shapeOf, shapeOfJson } from './json-shape.js';
 import { edited, exactJson, parseExactly } from './json-text.js';
 
 /** A schema of zod, valibot, arktype or any other library that follows https://standardschema.dev. */
@@ -87,6 +87,14 @@ export class JsonCodec<Output, Input> {
   /** Whether `value`, which `decode` has made of these bytes, is no longer what is stored. */
   hasChanged(bytes: Uint8Array, value: Output): boolean {
     return this.#schema !== undefined && differences(shapeOfJson(textOf(bytes).trim()), shapeOf(value)).length !== 0;
+  }
+
+  /** The stored fields to which the schema has given other values in reading. A date is stored again as it was. */
+  convertedParts(bytes: Uint8Array, value: Output): Part[] {
+    const at = (path: Path): unknown => path.reduce<unknown>((whole, name) => Object(whole)[name], value);
+    return differences(shapeOfJson(textOf(bytes).trim()), shapeOf(value)).flatMap(({ path, one, other }) =>
+      one === undefined || other === undefined || isDate(at(path)) ? [] : { path, shape: other },
+    );
   }
 
   /** Begins an update of the value with these bytes. */
