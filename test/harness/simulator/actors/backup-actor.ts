@@ -191,7 +191,7 @@ export class BackupActor {
       if (!written.has(key) && !isFillerKey(key)) broken.add('a backup has it although nobody wrote it', key);
     }
     for (const key of options.keys) {
-      workload.answerRead(key, begun, true, undefined, contentOf(restored.get(key)), false);
+      workload.answerRead(key, begun, true, undefined, contentOf(restored.get(key)), false, true);
     }
   }
 }

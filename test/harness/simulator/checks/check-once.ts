@@ -15,7 +15,7 @@ interface Span {
  */
 export function checkOnce(history: History, evicts: boolean, broken: BrokenPromises): void {
   const writes = byKey(history.writes.filter(({ outcome }) => outcome !== 'not-applied'));
-  for (const [key, reads] of byKey(history.reads.filter(({ quorum }) => quorum))) {
+  for (const [key, reads] of byKey(history.reads.filter(({ quorum, isOfBackup }) => quorum && isOfBackup !== true))) {
     const own = writes.get(key) ?? [];
     const vanishes = evicts || own.some(({ ttlMs }) => ttlMs > 0);
     const fault = valueFault(own, reads, vanishes) ?? (vanishes ? undefined : deletionFault(own, reads));

@@ -44,6 +44,8 @@ export interface ReadEvent {
   readonly answeredMs: number;
   readonly stamp: SeenStamp | undefined;
   readonly content: Content;
+  /** A backup repairs no replica, so it may have a write of unknown outcome that later reads miss. */
+  readonly isOfBackup?: boolean;
 }
 
 /** One scan that was completed. */

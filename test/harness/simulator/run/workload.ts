@@ -317,6 +317,7 @@ export class Workload {
     stamp: SeenStamp | undefined,
     content: Content,
     counts = true,
+    isOfBackup = false,
   ): void {
     const answered = this.history.moment();
     const answeredMs = this.context.world.nowMs;
@@ -327,7 +328,7 @@ export class Workload {
       if (quorum) this.custody.onPromised(key, promised, begunMs, false, 'what was read');
       else this.custody.onRead(key, promised, 'what was read');
     }
-    this.history.reads.push({ key, quorum, begun: moment, answered, begunMs, answeredMs, stamp, content });
+    this.history.reads.push({ key, quorum, begun: moment, answered, begunMs, answeredMs, stamp, content, isOfBackup });
     this.context.journal.note(key, () => {
       const what = contentText(content);
       return `read ${quorum ? 'at quorum' : 'at one'} (begun at ${moment}): ${what} @${stamp ? stampText(stamp) : '?'}`;
