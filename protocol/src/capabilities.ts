@@ -12,6 +12,8 @@ const FIRST_FORMATS = {
   erasure: 9,
   /** A replica serves `databasePages`. */
   databaseSnapshots: 9,
+  /** Nodes serve `spaceQuery`, `spaceExecute` and `memdb.change`, and `memdb.add` takes an expiry. */
+  spaces: 9,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -15,7 +15,7 @@ import { STAMP_BYTES } from './stamp.js';
  * The types of collections. A `database` is the root key of an atomic database. The numbers are part of the formats of
  * log and protocol.
  */
-export const CollectionType = { hash: 1, set: 2, zset: 3, list: 4, stream: 5, database: 6 } as const;
+export const CollectionType = { hash: 1, set: 2, zset: 3, list: 4, stream: 5, database: 6, space: 7 } as const;
 export type CollectionTypeName = keyof typeof CollectionType;
 
 const TYPE_NAMES = Object.keys(CollectionType) as CollectionTypeName[];
@@ -26,6 +26,14 @@ const TYPE_NAMES = Object.keys(CollectionType) as CollectionTypeName[];
  */
 export function collectionTypeName(type: number): CollectionTypeName | undefined {
   return TYPE_NAMES[type - 1];
+}
+
+/**
+ * The number of a type in the replies to `watch` and `range`. Clients before 0.9.0 fail on a number that they do not know, so a
+ * space has that of a database there. Hot path.
+ */
+export function listedTypeOf(type: number): number {
+  return type === CollectionType.space ? CollectionType.database : type;
 }
 
 /** A Redis command: its name, and then its arguments. */

@@ -1,5 +1,6 @@
 import { BodyReader } from './body-reader.js';
 import { briefBytes, briefCopy, viewOf } from './bytes.js';
+import { CollectionType, listedTypeOf } from './commands.js';
 import { ABOVE_ALL_NAMES, type NameInterval } from './name-range.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 
@@ -126,7 +127,7 @@ export function beginRangePage(out: OutgoingBuffer): void {
 /** Returns the offset at which the caller writes the name, and behind it the value. Hot path. */
 export function appendRangeRow(out: OutgoingBuffer, kind: number, nameLength: number, valueLength: number): number {
   const at = out.reserve(ROW_FIXED_BYTES + nameLength + valueLength);
-  out.view.setUint32(at, kind | (nameLength << 16), true);
+  out.view.setUint32(at, listedTypeOf(kind) | (nameLength << 16), true);
   out.view.setUint32(at + 4, valueLength, true);
   return at + ROW_FIXED_BYTES;
 }
@@ -155,7 +156,9 @@ export function decodeRangePage(bytes: Uint8Array, view: DataView, start: number
   for (let left = body.u16('rows'); left > 0; left--) {
     const head = body.u32('row');
     const valueLength = body.u32('length of a value');
-    rows.push({ kind: head & 0xff, name: take(head >>> 16, 'name'), value: take(valueLength, 'value') });
+    // No range has the root key of an atomic database.
+    const kind = (head & 0xff) === CollectionType.database ? CollectionType.space : head & 0xff;
+    rows.push({ kind, name: take(head >>> 16, 'name'), value: take(valueLength, 'value') });
   }
   const next = (flags & PageFlag.next) === 0 ? undefined : readBound(body, bytes, 'position', true);
   body.finish();

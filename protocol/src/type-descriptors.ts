@@ -2,7 +2,7 @@ import { CollectionType, type CollectionTypeName, collectionTypeName } from './c
 import type { RespValue } from './resp.js';
 
 /** The types of keys with elements. */
-export type ElementsTypeName = Exclude<CollectionTypeName, 'database'>;
+export type ElementsTypeName = Exclude<CollectionTypeName, 'database' | 'space'>;
 
 /** What nodes and tools know of a type, beside its commands and its encodings in files. */
 export interface TypeDescriptor {
@@ -99,7 +99,8 @@ export function elementsOfItems(type: ElementsTypeName, items: readonly RespValu
 
 const WAITERS = Array.from({ length: 1 + Object.keys(CollectionType).length }, (_, type) => {
   const name = collectionTypeName(type);
-  return name === 'database' ? 'take' : name && TYPE_DESCRIPTORS[name].waiters;
+  if (name === undefined || name === 'space') return undefined;
+  return name === 'database' ? 'take' : TYPE_DESCRIPTORS[name].waiters;
 });
 
 /** `waiters` by the number of a type. All waiters of an atomic database listen to its root key. Hot path. */

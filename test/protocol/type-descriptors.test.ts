@@ -18,5 +18,5 @@ test('the descriptor of a type names commands of that type, which read or write 
 
 test('nobody waits for an absent key, a string, a hash or a set', (t) => {
   const waiters = [undefined, -1, 0, ...Object.values(CollectionType)].map((type) => waitersOf(type) ?? '-');
-  t.is(waiters.join(' '), '- - - - - take take read take');
+  t.is(waiters.join(' '), '- - - - - take take read take -');
 });

@@ -278,7 +278,7 @@ const shownKeyShape = {
 };
 
 const collectionTypeSchema = z
-  .enum([...ELEMENTS_TYPES, 'database'])
+  .enum([...ELEMENTS_TYPES, 'database', 'space'])
   .optional()
   .describe('where it is a collection');
 

@@ -49,7 +49,7 @@ export async function forwardNotifications(
 function publishNews(publisher: KeyspacePublisher, news: WatchNews): void {
   if (!('key' in news)) return;
   const { database, key } = databaseOfKey(news.key);
-  if (isAtomicDatabase(database) || news.collection === 'database') return;
+  if (isAtomicDatabase(database) || news.collection === 'database' || news.collection === 'space') return;
   const write = news.collection === undefined ? 'set' : TYPE_DESCRIPTORS[news.collection].event;
   const removal = news.expiresAtMs === 0 ? 'del' : 'expired';
   publisher.publish(database, byteText(key), news.kind === 'put' ? write : removal);

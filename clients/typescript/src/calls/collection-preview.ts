@@ -42,7 +42,7 @@ const ELEMENTS_MAX = 10;
 
 /** The commands that count the elements of a type, and read the first `most`. */
 function readsOf(type: CollectionTypeName, most: number): readonly [count: string, read: string] {
-  if (type === 'database') return ['DBSIZE', `SCAN 0 COUNT ${most}`];
+  if (type === 'database' || type === 'space') return ['DBSIZE', `SCAN 0 COUNT ${most}`];
   const { count, page } = TYPE_DESCRIPTORS[type];
   const [name, ...rest] = page(most);
   return [`${count} KEY`.toUpperCase(), `${name} KEY ${rest.join(' ')}`.toUpperCase()];
@@ -81,7 +81,7 @@ export async function previewCollection(
 /** The elements in the reply to HSCAN, SSCAN, ZRANGE with scores, LRANGE, XRANGE or SCAN. */
 export function elementsOf(type: CollectionTypeName, reply: RespValue): PreviewedElement[] {
   if (!Array.isArray(reply)) return [];
-  if (type === 'database') return reply[1].map((value: Uint8Array) => ({ value }));
+  if (type === 'database' || type === 'space') return reply[1].map((value: Uint8Array) => ({ value }));
   const { paging, parts } = TYPE_DESCRIPTORS[type];
   return elementsOfItems(type, paging === 'scan' ? reply[1] : reply).map((words) => {
     const [first, second] = words as [Uint8Array, Uint8Array];

@@ -55,8 +55,8 @@ export function toWatchEvent(news: WatchNews): WatchEvent | CollectionEvent {
   const key = textOf(keyBytes);
   const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
   if (collection !== undefined) {
-    const kind = news.kind === 'put' ? 'put' : 'collection';
-    return { kind, key, keyBytes, value: undefined, bytes: undefined, collection, stamp, expiresAt, token };
+    const event = { key, keyBytes, value: undefined, bytes: undefined, collection, stamp, expiresAt, token };
+    return news.kind === 'put' ? { kind: 'put', ...event } : { kind: 'collection', ...event };
   }
   if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
   return { kind: 'put', key, keyBytes, value: textOf(bytes), bytes, stamp, expiresAt, token };
