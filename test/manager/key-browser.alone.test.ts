@@ -150,7 +150,10 @@ for (const database of [0, 3, 16]) {
     t.is(await redis.ask('PTTL hash'), -1);
 
     await edit('zset', undefined, { value: a, score: '1.5' });
-    t.like(await edit('zset', { value: a }, { value: b, score: 'high' }), { status: 400 });
+    for (const score of ['high', '1e400', '1e-400'])
+      t.like(await edit('zset', { value: a }, { value: b, score }), { status: 400 });
+    for (const score of ['1e+200', '0e-400', '-inf', '1.5'])
+      t.deepEqual(await edit('zset', { value: a }, { value: a, score }), { applied: true });
     t.deepEqual(await redis.ask('ZRANGE zset 0 -1 WITHSCORES'), ['a', '1.5']);
     await redis.ask('SADD set a b', 'RPUSH list a b a b');
     await edit('set', { value: a });
