@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { Child } from './servers/child.js';
 
 const STOP_TIMEOUT_MS = 20_000;
 
@@ -19,21 +20,10 @@ export interface ChildOptions {
   readonly messages?: boolean;
 }
 
-/** A process that this benchmark started and ends again, by its pid. Its output goes to a file. */
-export interface Child {
-  readonly name: string;
-  readonly pid: number;
-  readonly process: ChildProcess;
-  /** Resolves when the process has ended. */
-  readonly ended: Promise<void>;
-  readonly logFile: string;
-}
-
 /** Every process and temporary directory of a run, so that nothing outlives it. */
 export class Children {
   readonly directory: string;
   private readonly running: Set<Child> = new Set();
-  private started = 0;
   /** What a server with this `peerPort` is started with, so that faults can tell it from the others. */
   marksOf: ((peerPort: number) => { readonly gid: number; readonly env: Readonly<Record<string, string>> }) | undefined;
 
@@ -47,26 +37,15 @@ export class Children {
   }
 
   start(name: string, command: string, args: readonly string[], options: ChildOptions = {}): Child {
-    const [file, ...rest] = [...endsWithUs(), ...pinnedTo(options.core), command, ...args];
-    this.started++;
-    const logFile = join(this.directory, `${this.started}-${name}.log`);
-    const log = openSync(logFile, 'a');
     const marks = options.peerPort === undefined ? undefined : this.marksOf?.(options.peerPort);
-    const child = spawn(file, rest, {
-      stdio: options.messages === true ? ['ignore', log, log, 'ipc'] : ['ignore', log, log],
-      env: { ...process.env, ...options.env, ...marks?.env },
+    const child = new Child(name, [...endsWithUs(), ...pinnedTo(options.core), command, ...args], {
+      environment: { ...options.env, ...marks?.env },
       gid: marks?.gid,
+      messages: options.messages,
     });
-    closeSync(log);
-    if (child.pid === undefined) throw new Error(`could not start ${command}`);
-    const ended = new Promise<void>((resolve) => {
-      child.once('exit', () => resolve());
-      child.once('error', () => resolve());
-    });
-    const entry: Child = { name, pid: child.pid, process: child, ended, logFile };
-    this.running.add(entry);
-    void ended.then(() => this.running.delete(entry));
-    return entry;
+    this.running.add(child);
+    void child.ended.then(() => this.running.delete(child));
+    return child;
   }
 
   /** Asks the process to end (SIGTERM) and waits; one that does not is killed. */
@@ -79,9 +58,7 @@ export class Children {
 
   /** Ends every process that still runs, for a part that failed half-way. */
   async killAll(): Promise<void> {
-    const left = [...this.running];
-    for (const child of left) child.process.kill('SIGKILL');
-    await Promise.all(left.map((child) => child.ended));
+    await Promise.all([...this.running].map((child) => child.kill()));
   }
 
   /** Ends everything at once and removes the files. Synchronous: it also runs from signal handlers. */
@@ -89,11 +66,6 @@ export class Children {
     for (const child of this.running) child.process.kill('SIGKILL');
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 50 });
   }
-}
-
-/** The last lines of what a child printed, for the message about its failure. */
-export function logTail(child: Child, lines = 15): string {
-  return readFileSync(child.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
 }
 
 /**
@@ -150,26 +122,4 @@ function pinnedTo(core: number | undefined): string[] {
 function endsWithUs(): string[] {
   setpriv ??= versionOf('setpriv', ['--pdeathsig', 'KILL', 'true']) !== undefined;
   return setpriv ? ['setpriv', '--pdeathsig', 'KILL'] : [];
-}
-
-/**
- * Calls `attempt` until it answers true, `pauseMs` apart; fails when the child ended or `timeoutMs` passed, with what
- * the child printed last.
- */
-export async function untilReady(
-  child: Child,
-  attempt: () => Promise<boolean>,
-  pauseMs = 20,
-  timeoutMs = 60_000,
-): Promise<void> {
-  const deadline = performance.now() + timeoutMs;
-  let running = true;
-  void child.ended.then(() => {
-    running = false;
-  });
-  while (!(await attempt())) {
-    if (!running) throw new Error(`${child.name} ended before it served:\n${logTail(child)}`);
-    if (performance.now() > deadline) throw new Error(`${child.name} did not serve in time:\n${logTail(child)}`);
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
-  }
 }

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
-import { type Child, type Children, freePort, untilReady } from './children.js';
+import { type Children, freePort } from './children.js';
+import type { Child } from './servers/child.js';
 import { spread } from './statistics.js';
 
 const RELAY_FILE = fileURLToPath(new URL('./generators/relay-process.js', import.meta.url));
@@ -34,7 +35,7 @@ export class Distance {
     this.#relay = relay;
     const echo = createServer({ noDelay: true }, (socket) => socket.on('error', () => {}).pipe(socket));
     await once(echo.listen(echoPort, '127.0.0.1'), 'listening');
-    await untilReady(relay, () =>
+    await relay.untilReady(() =>
       this.#probe(this.farOf(echoPort)).then(
         () => true,
         () => false,

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
-import { type Child, type ChildOptions, type Children, logTail } from '../children.js';
+import type { ChildOptions, Children } from '../children.js';
+import type { Child } from '../servers/child.js';
 import type { Answer, CallsSetup, Credentials, Job, QueueSetup, RunResult, ScaleSetup } from './jobs.js';
 import { redisPassword } from './redis-opening.js';
 
@@ -109,7 +110,7 @@ export class GeneratorHandle {
     if (result === undefined) throw new Error(`${this.child.name} measured nothing`);
     if (result.errors > 0 || result.mismatches > 0) {
       const found = `${result.errors} error replies, ${result.mismatches} wrong values`;
-      throw new Error(`${this.child.name}: ${found}\n${logTail(this.child, 3)}`);
+      throw new Error(`${this.child.name}: ${found}\n${this.child.tail(3)}`);
     }
     return result;
   }
@@ -117,7 +118,7 @@ export class GeneratorHandle {
   async ask(job: Job): Promise<RunResult | undefined> {
     const answer = await new Promise<Answer>((resolve, reject) => {
       const { process: channel } = this.child;
-      const onExit = (): void => reject(new Error(`${this.child.name} ended:\n${logTail(this.child)}`));
+      const onExit = (): void => reject(new Error(`${this.child.name} ended:\n${this.child.tail()}`));
       channel.once('exit', onExit);
       channel.once('message', (message) => {
         channel.removeListener('exit', onExit);

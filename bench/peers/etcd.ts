@@ -1,5 +1,6 @@
-import { type Child, type Children, freePort, untilReady, versionOf } from '../children.js';
+import { type Children, freePort, versionOf } from '../children.js';
 import type { Distance } from '../distance.js';
+import type { Child } from '../servers/child.js';
 import type { Peer } from './peer.js';
 
 const MEMBERS = 3;
@@ -38,7 +39,7 @@ export async function startEtcd(
     return children.start('etcd', 'etcd', [...args, ...flags], { peerPort: peerPorts[member] });
   });
   for (let member = 0; member < MEMBERS; member++) {
-    await untilReady(members[member], () => isHealthy(clientPorts[member]), 100);
+    await members[member].untilReady(() => isHealthy(clientPorts[member]), 100);
   }
   const stop = async (): Promise<void> => {
     await Promise.all(members.map((member) => children.stop(member)));

@@ -1,13 +1,14 @@
-import { randomBytes } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
 import { get as getOverTls } from 'node:https';
 import { delimiter, dirname, join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { type Child, type Children, freePort, freePorts, SERVER_CORE, untilReady } from '../children.js';
+import { type Children, freePort, freePorts, SERVER_CORE } from '../children.js';
 import type { Distance } from '../distance.js';
 import type { Credentials } from '../generators/jobs.js';
+import type { Child } from '../servers/child.js';
+import { newKey, writeKeysFile } from '../servers/keys-file.js';
 import type { Peer } from './peer.js';
 
 /** The checkout that the benchmark belongs to. */
@@ -63,16 +64,9 @@ export interface MemdbPeer extends Peer, Pick<MemdbOptions, 'ca'> {
 /** Nodes with fresh directories and a keys file made for the run; resolves when each says that it is ready. */
 export async function startMemdb(children: Children, options: MemdbOptions): Promise<MemdbPeer> {
   const directory = children.makeDirectory('memdb');
-  const client = newKey();
-  const [node, admin] = [newKey(), newKey()];
+  const [client, admin, ...others] = ['client', 'admin', 'node', 'apps'].map((role) => newKey(role, `bench-${role}`));
   const keysFile = join(directory, 'keys.toml');
-  const tables = [
-    keyTable('client', client),
-    keyTable('node', node),
-    keyTable('admin', admin),
-    keyTable('apps', newKey()),
-  ];
-  writeFileSync(keysFile, tables.join(''), { mode: 0o600 });
+  writeKeysFile(keysFile, [client, admin, ...others]);
   const ports: number[] = [];
   const httpPorts: number[] = [];
   const redisPorts: number[] = [];
@@ -112,7 +106,7 @@ export async function startMemdb(children: Children, options: MemdbOptions): Pro
   };
   const running = Array.from({ length: options.nodes }, (_, index) => launch(index));
   for (let index = 0; index < running.length; index++) {
-    await untilReady(running[index], () => isReady(httpPorts[index], options.ca));
+    await running[index].untilReady(() => isReady(httpPorts[index], options.ca));
   }
   const urlOf = ({ keyId, secret }: Credentials): string =>
     `memdb://${keyId}:${secret}@${ports
@@ -195,12 +189,4 @@ export function commandFor(
   const bin = join(checkout, 'bin/memdb.js');
   if (profileDirectory === undefined) return [bin];
   return [process.execPath, '--cpu-prof', `--cpu-prof-dir=${profileDirectory}`, bin];
-}
-
-function newKey(): Credentials {
-  return { keyId: `bench-${randomBytes(4).toString('hex')}`, secret: randomBytes(32).toString('base64url') };
-}
-
-function keyTable(role: string, key: Credentials): string {
-  return `[[key]]\nid = "${key.keyId}"\nrole = "${role}"\nsecret = "${key.secret}"\n\n`;
 }

@@ -1,7 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Child, type Children, freePorts, untilReady } from '../children.js';
+import { type Children, freePorts } from '../children.js';
 import type { Distance } from '../distance.js';
+import type { Child } from '../servers/child.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
 
 const SERVERS = 3;
@@ -81,7 +82,7 @@ export class SentinelGroup {
     const args = [this.files.get(port) as string, ...(this.sentinelPorts.includes(port) ? ['--sentinel'] : [])];
     const child = this.children.start('valkey-server', 'valkey-server', args, { peerPort: port });
     this.running.set(port, child);
-    await untilReady(child, () => redisAnswers(port));
+    await child.untilReady(() => redisAnswers(port));
   }
 
   /** Waits until both replicas follow the primary, and each Sentinel knows all servers. */
@@ -94,7 +95,7 @@ export class SentinelGroup {
         replication.match(/state=online/g)?.length === SERVERS - 1
       );
     };
-    await untilReady(this.running.get(this.sentinelPorts[0]) as Child, isHealthy, 500);
+    await (this.running.get(this.sentinelPorts[0]) as Child).untilReady(isHealthy, 500);
   }
 
   async stop(): Promise<void> {

@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
-import { type Child, type Children, freePort, SERVER_CORE, untilReady, versionOf } from '../children.js';
+import { type Children, freePort, SERVER_CORE, versionOf } from '../children.js';
 import { SLOTS } from '../generators/key-space.js';
+import type { Child } from '../servers/child.js';
 import type { Peer } from './peer.js';
 import { redisAnswers, redisCommand } from './redis-command.js';
 
@@ -30,7 +31,7 @@ export async function startValkey(children: Children, persistence: Persistence):
   const launch = (): Child =>
     children.start('valkey-server', 'valkey-server', argumentsFor(persistence, directory, port), { core: SERVER_CORE });
   const child = launch();
-  await untilReady(child, () => redisAnswers(port));
+  await child.untilReady(() => redisAnswers(port));
   return { ports: [port], pids: [child.pid], directory, launch, stop: () => children.stop(child) };
 }
 
@@ -49,9 +50,9 @@ export async function startReplicatedValkey(children: Children): Promise<Peer> {
     const role = index === 0 ? ['--repl-diskless-sync-delay', '0'] : ['--replicaof', '127.0.0.1', String(ports[0])];
     const args = [...argumentsFor('always', directories[index], ports[index]), ...role];
     servers.push(children.start('valkey-server', 'valkey-server', args));
-    await untilReady(servers[index], () => redisAnswers(ports[index]));
+    await servers[index].untilReady(() => redisAnswers(ports[index]));
   }
-  await untilReady(servers[0], () => bothReplicasSync(ports[0]));
+  await servers[0].untilReady(() => bothReplicasSync(ports[0]));
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map((server) => children.stop(server)));
     for (const directory of directories) rmSync(directory, { recursive: true });
@@ -77,7 +78,7 @@ export async function startValkeyCluster(children: Children, shards: number): Pr
       ...argumentsFor('always', directory, port),
       ...cluster.split(' '),
     ]);
-    await untilReady(child, () => redisAnswers(port));
+    await child.untilReady(() => redisAnswers(port));
     const [from, to] = [servers.length, servers.length + 1].map((shard) => Math.ceil((shard * SLOTS) / shards));
     if (servers.length < shards) await ask(port, `ADDSLOTSRANGE ${from} ${to - 1}`);
     for (const other of servers) await ask(port, `MEET 127.0.0.1 ${other.port} ${other.bus}`);
@@ -86,13 +87,13 @@ export async function startValkeyCluster(children: Children, shards: number): Pr
   const primaries = servers.slice(0, shards);
   for (const [at, { child, port }] of servers.slice(shards).entries()) {
     const [, id] = (await ask(primaries[at % shards].port, 'MYID')).split('\r\n');
-    await untilReady(child, async () => (await ask(port, `REPLICATE ${id}`)) === '+OK\r\n');
+    await child.untilReady(async () => (await ask(port, `REPLICATE ${id}`)) === '+OK\r\n');
   }
   for (const { child, port } of primaries) {
-    await untilReady(child, async () => (await ask(port, 'INFO')).includes('cluster_state:ok'));
+    await child.untilReady(async () => (await ask(port, 'INFO')).includes('cluster_state:ok'));
     const info = (): Promise<string> =>
       redisCommand(port, 'INFO replication\r\n', (reply) => reply.endsWith('\r\n\r\n'));
-    await untilReady(child, async () => (await info()).match(/state=online/g)?.length === 2);
+    await child.untilReady(async () => (await info()).match(/state=online/g)?.length === 2);
   }
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map(({ child }) => children.stop(child)));

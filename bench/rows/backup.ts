@@ -3,7 +3,6 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { logTail } from '../children.js';
 import { chosen } from '../choices.js';
 import { attempt, type Context, type Part } from '../context.js';
 import { CountingConnection, type Doors, encoded } from '../generators/burst.js';
@@ -148,7 +147,7 @@ async function timed(
   clearInterval(sampling);
   const seconds = (performance.now() - startMs) / 1000;
   const { p99Ms, errors } = await stop();
-  if (child.process.exitCode !== 0 || !logTail(child).includes(says)) throw new Error(logTail(child));
+  if (child.process.exitCode !== 0 || !child.tail().includes(says)) throw new Error(child.tail());
   const text = `${seconds.toFixed(1)} s, ${cpuSeconds.toFixed(1)} s of CPU, ${Math.round(peakKiB / 1024)} MiB at the peak, a client had ${errors} errors and a p99 of ${p99Ms.toFixed(1)} ms`;
   return { seconds, cpuSeconds, text };
 }

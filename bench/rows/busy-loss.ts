@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '@memdb/client';
 import { Redis } from 'ioredis';
-import { untilReady } from '../children.js';
 import type { Context } from '../context.js';
 import { redisPassword } from '../generators/redis-opening.js';
 import { isReady, type MemdbPeer, withMemdb } from '../peers/memdb.js';
@@ -50,7 +49,7 @@ export function measureBusyLosses(context: Context): Promise<void> {
       [
         'killed',
         () => process.kill(nodes.pids[first], 'SIGKILL'),
-        () => untilReady(nodes.launch(first), () => isReady(nodes.httpPorts[first])),
+        () => nodes.launch(first).untilReady(() => isReady(nodes.httpPorts[first])),
       ],
     ];
     const lines = [[`longest call among ${keys} serial keys, ms`, 'MemDB', 'Redis', 'as it returns', 'Redis']];

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Children, logTail } from '../children.js';
+import type { Children } from '../children.js';
 import { type Context, type Part, profileFolder } from '../context.js';
 import { keyText, valueText } from '../generators/key-space.js';
 import { commandFor, withMemdb } from '../peers/memdb.js';
@@ -58,6 +58,6 @@ async function secondsOf(
   const startMs = performance.now();
   const child = children.start('import', command, args, { env });
   await child.ended;
-  if (child.process.exitCode !== 0) throw new Error(`${command} has failed: ${logTail(child)}`);
+  if (child.process.exitCode !== 0) throw new Error(`${command} has failed: ${child.tail()}`);
   return (performance.now() - startMs) / 1000;
 }

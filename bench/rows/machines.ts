@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { type Child, logTail, untilReady } from '../children.js';
 import { chosen } from '../choices.js';
 import { attempt, type Context, type Part } from '../context.js';
 import { MemoryLimits } from '../control-groups.js';
 import { Burst, encoded } from '../generators/burst.js';
 import { commandFor, isReady, type MemdbPeer, memdbMetric, withMemdb } from '../peers/memdb.js';
+import type { Child } from '../servers/child.js';
 import { residentBytes } from '../usage.js';
 import { type Churn, FullStore, planOf, STORES } from './full-store.js';
 
@@ -113,7 +113,7 @@ class Trial {
       (await memdbMetric(port, 'memdb_peer_stream_live')) === others.length;
     const hasCaughtUp = async (): Promise<boolean> =>
       (await isReady(memdb.httpPorts[index])) && (await Promise.all(others.map(isLive))).every(Boolean);
-    await untilReady(memdb.launch(index), hasCaughtUp, 250, CATCH_UP_MS_MAX);
+    await memdb.launch(index).untilReady(hasCaughtUp, 250, CATCH_UP_MS_MAX);
   }
 
   async #report({ httpPorts }: MemdbPeer, name: string, work: () => Promise<Churn>): Promise<void> {
@@ -126,7 +126,7 @@ class Trial {
     }, 100);
     const churn = await work().finally(() => clearInterval(timer));
     const ended = [...wereRunning].find((child) => !isRunning(child));
-    if (ended !== undefined) throw new Error(`${ended.name} has ended during "${name}":\n${logTail(ended)}`);
+    if (ended !== undefined) throw new Error(`${ended.name} has ended during "${name}":\n${ended.tail()}`);
     const most = async (metric: string): Promise<number> => {
       const ports = httpPorts.filter((_, at) => isRunning(this.#running[at]));
       return Math.max(...(await Promise.all(ports.map((port) => memdbMetric(port, `memdb_${metric}`)))));

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '@memdb/client';
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
-import { freePort, logTail } from '../children.js';
+import { freePort } from '../children.js';
 import type { Context, Part } from '../context.js';
 import { Distance } from '../distance.js';
 import { keyText } from '../generators/key-space.js';
@@ -138,8 +138,8 @@ async function promote({ children, progress }: Context, nodes: MemdbPeer, distan
     env,
   });
   await command.ended;
-  if (command.process.exitCode !== 0) throw new Error(logTail(command));
-  progress(logTail(command));
+  if (command.process.exitCode !== 0) throw new Error(command.tail());
+  progress(command.tail());
 }
 
 async function growBack({ notes }: Context, nodes: MemdbPeer, db: Client): Promise<void> {

@@ -1,4 +1,3 @@
-import { type Child, untilReady } from '../children.js';
 import { chosen } from '../choices.js';
 import { attempt, type Context, type Part, profileFolder } from '../context.js';
 import { keyText } from '../generators/key-space.js';
@@ -9,6 +8,7 @@ import { type MemdbPeer, memdbMetric, withMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { redisCommand } from '../peers/redis-command.js';
 import { startValkey, valkeyUsedMemory } from '../peers/valkey.js';
+import type { Child } from '../servers/child.js';
 import { spread } from '../statistics.js';
 import { diskBytes, residentBytes, writtenBytes } from '../usage.js';
 import { FullStore, planOf, STORES } from './full-store.js';
@@ -191,7 +191,7 @@ async function secondsUntilServing({ children }: Context, server: Server, key: s
     );
   const startMs = performance.now();
   const child = server.launch();
-  await untilReady(child, serves, POLL_MS);
+  await child.untilReady(serves, POLL_MS);
   const seconds = (performance.now() - startMs) / 1000;
   await children.stop(child);
   return seconds;

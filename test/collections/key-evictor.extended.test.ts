@@ -5,7 +5,7 @@ import { RealNode } from '../harness/support/real-node.js';
 import { Connection, connectionAt } from '../redis/support/connection.js';
 import { PASSWORD } from '../redis/support/node-client.js';
 import { RawRedis } from '../redis/support/raw-redis.js';
-import { startRedis, whyNoRedis } from '../redis/support/redis-process.js';
+import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 
 const MiB = 1024 * 1024;
 const [KEYS, REQUESTS, PIPELINE, EXPONENT] = [50_000, 80_000, 200, 0.99];
@@ -61,7 +61,7 @@ test('under a Zipfian load an atomic database hits within five points of a Redis
   const ours = await hitRate(t, memdb, keys);
   const size = Number(await memdb.ask('DBSIZE'));
 
-  const redis = new Connection(await RawRedis.connect({ path: await startRedis(t, PASSWORD) }));
+  const redis = new Connection(await RawRedis.connect({ path: await startRedisOnSocket(t, PASSWORD) }));
   t.teardown(() => redis.raw.close());
   const fill = "for n = 1, ARGV[1] do redis.call('set', 'key:' .. n, ARGV[2]) end";
   const info = await redis.ask(['AUTH', PASSWORD], ['EVAL', fill, '0', `${size}`, VALUE], 'INFO memory');

@@ -1,11 +1,11 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { SEED } from '../harness/support/seed.js';
+import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { PASSWORD, startNodeClient } from './support/node-client.js';
 import { CODEC_CALLS, codecScripts } from './support/random-codec-scripts.js';
 import { CALLED, isInexact, libraryScripts, replyScripts } from './support/random-scripts.js';
 import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
-import { startRedis, whyNoRedis } from './support/redis-process.js';
 
 const SCRIPTS = Number(process.env.REDIS_SCRIPTS ?? 500);
 const BATCH = 250;
@@ -24,7 +24,7 @@ function againstRedis(
       t.pass();
       return;
     }
-    const redis = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
+    const redis = await RawRedis.connect({ path: await startRedisOnSocket(t, PASSWORD) });
     t.teardown(() => redis.close());
     await redis.send([['auth', PASSWORD]]);
     const servers = [await startNodeClient(t), redis];

@@ -1,9 +1,9 @@
 import test from 'ava';
 import fc from 'fast-check';
+import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { PASSWORD, startNodeClient } from './support/node-client.js';
 import { conversations, type Known, NEW_COMMANDS } from './support/random-commands.js';
 import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
-import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { firstDifference } from './support/same-reply.js';
 
 const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
@@ -31,7 +31,7 @@ test('MemDB answers random commands as Redis does', async (t) => {
     t.pass();
     return;
   }
-  const redis = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
+  const redis = await RawRedis.connect({ path: await startRedisOnSocket(t, PASSWORD) });
   t.teardown(() => redis.close());
   const servers = [await startNodeClient(t), redis];
   const known = await knownCommands(redis);

@@ -1,10 +1,10 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
+import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { clientAt, PASSWORD, startCluster } from './support/node-client.js';
 import { ATOMIC_CONVERSATIONS } from './support/random-atomic-commands.js';
 import { COLLECTION_CONVERSATIONS, OTHER_TYPES } from './support/random-collection-commands.js';
 import { RawRedis, type Words } from './support/raw-redis.js';
-import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { isSameCollectionReply } from './support/same-collection-reply.js';
 import { answersTo } from './support/same-reply.js';
 
@@ -24,7 +24,7 @@ async function compare(
     t.pass();
     return;
   }
-  const redis = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
+  const redis = await RawRedis.connect({ path: await startRedisOnSocket(t, PASSWORD) });
   t.teardown(() => redis.close());
   const clients = await Promise.all((await startCluster(t, NODES)).map((node) => clientAt(t, node.redisPort)));
   let sent = 0;

@@ -1,12 +1,12 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { RealNode } from '../harness/support/real-node.js';
+import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { clientAt, PASSWORD } from './support/node-client.js';
 import { encodedConversations } from './support/random-encoded-commands.js';
 import { functionConversations } from './support/random-function-commands.js';
 import { comparableGroupReply } from './support/random-group-commands.js';
 import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
-import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { isSameCollectionReply } from './support/same-collection-reply.js';
 import { type Answers, answersTo } from './support/same-reply.js';
 
@@ -18,7 +18,7 @@ const COMMANDS_EACH = 35;
 async function bothServers(t: ExecutionContext): Promise<readonly RawRedis[] | undefined> {
   let why = whyNoRedis();
   if (why === undefined) {
-    const valkey = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
+    const valkey = await RawRedis.connect({ path: await startRedisOnSocket(t, PASSWORD) });
     t.teardown(() => valkey.close());
     const [, info] = await valkey.send([['auth', PASSWORD], ['info']]);
     if (info.includes('valkey_version:9')) {

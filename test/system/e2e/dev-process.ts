@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
+import { signalIfAlive } from '../../../bench/servers/child.js';
 import { type ClusterFile, parseClusterFile } from '../../../src/cli/cluster/cluster-file.js';
 import { freePorts } from './free-ports.js';
-import { type Program, signalIfAlive, startMemDb } from './memdb-process.js';
+import { type Program, startMemDb } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
 /** Generous, since other work on the machine may delay any request. */

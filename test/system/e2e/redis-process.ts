@@ -1,6 +1,7 @@
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { temporaryDirectory } from './memdb-process.js';
+import { startServer, temporaryDirectory } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
 /** `REDIS_SERVER` can name any compatible server. */
@@ -12,6 +13,11 @@ export function hasRedis(version: number): boolean {
   return Number(/v=(\d+)/.exec(stdout ?? '')?.[1] ?? 0) >= version;
 }
 
+/** Why Redis cannot run on this machine; undefined if it can. */
+export function whyNoRedis(): string | undefined {
+  return hasRedis(1) ? undefined : `${PROGRAM} is not installed`;
+}
+
 /** Starts a Redis on loopback that writes no data to disk. Resolves with a connection once it answers; both end with the test. */
 export async function startRedis(
   t: Teardown,
@@ -21,8 +27,7 @@ export async function startRedis(
 ): Promise<Redis> {
   const secret = password === undefined ? [] : ['--requirepass', password];
   const place = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', '', '--dir', temporaryDirectory(t)];
-  const server = spawn(PROGRAM, [...place, ...secret, ...words], { stdio: 'ignore' });
-  t.teardown(() => void server.kill('SIGKILL'));
+  startServer(t, [PROGRAM, ...place, ...secret, ...words]);
   const redis = new Redis({
     port,
     ...(password === undefined ? {} : { password }),
@@ -33,4 +38,13 @@ export async function startRedis(
   t.teardown(() => redis.disconnect());
   await redis.ping();
   return redis;
+}
+
+/** Starts a Redis without persistence, and returns the path of its socket. It ends with the test. */
+export async function startRedisOnSocket(t: Teardown, password: string): Promise<string> {
+  const path = join(temporaryDirectory(t), 'redis.sock');
+  const words = ['--port', '0', '--unixsocket', path, '--save', '', '--databases', '256', '--requirepass', password];
+  // SORT ALPHA follows the locale.
+  await startServer(t, [PROGRAM, ...words], { environment: { LC_ALL: 'C' } }).printed(/ready to accept/i);
+  return path;
 }

@@ -1,11 +1,9 @@
-import { spawn } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { devNull, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { CreateBucketCommand, S3Client } from '@aws-sdk/client-s3';
 import { freePorts } from './free-ports.js';
-import { temporaryDirectory } from './memdb-process.js';
+import { startServer, temporaryDirectory } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
 const CREDENTIALS = { accessKeyId: 'tester', secretAccessKey: 'secret-of-the-tester' };
@@ -52,17 +50,13 @@ export async function startS3(t: Teardown, bucket: string): Promise<S3Server> {
     '-s3.localSocket=s3.sock',
     '-filer.localSocket=filer.sock',
   ];
-  const server = spawn('weed', [...words, ...s3], { cwd: directory, stdio: 'ignore' });
   t.teardown(() => {
-    server.kill('SIGKILL');
     for (const [at, part] of parts.entries())
       rmSync(join(tmpdir(), `seaweedfs-${part}-grpc-${port + 100 + at}.sock`), { force: true });
   });
   const endpoint = `http://127.0.0.1:${port + 3}`;
-  while (!(await fetch(endpoint).then(Boolean, () => false))) {
-    if (server.exitCode !== null) throw new Error(`weed has ended with ${server.exitCode}`);
-    await pause(100);
-  }
+  const server = startServer(t, ['weed', ...words, ...s3], { directory });
+  await server.untilReady(() => fetch(endpoint).then(Boolean, () => false), 100);
   process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
   const client = new S3Client({
     endpoint,

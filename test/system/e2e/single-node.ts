@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { newKey, writeKeysFile } from '../../../bench/servers/keys-file.js';
 import { freePorts } from './free-ports.js';
 import { type Program, runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
@@ -25,9 +26,8 @@ export async function prepare(t: Teardown): Promise<SingleNode> {
   const port = await freePorts(t, 4);
   const keysFile = join(directory, 'keys.toml');
   const configFile = join(directory, 'memdb.toml');
-  const client = await makeKey(t, 'client', 'app');
-  const node = await makeKey(t, 'node', 'peers');
-  writeFileSync(keysFile, node.table + client.table, { mode: 0o600 });
+  const client = newKey('client', 'app');
+  writeKeysFile(keysFile, [newKey('node', 'peers'), client]);
   writeFileSync(
     configFile,
     `[node]\ndata_dir = "${directory}/data"\nlisten = "127.0.0.1:${port}"\nhttp = "127.0.0.1:${port + 100}"\n` +

@@ -1,7 +1,7 @@
-import { randomBytes } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Client, connect } from '@memdb/client';
+import { newKey, writeKeysFile } from '../../../bench/servers/keys-file.js';
 import { formatAddress, parseAddress } from '../../../src/ports/address.js';
 import { redisPassword } from '../../../src/redis/endpoint/password.js';
 import { freePorts, STRIDE } from '../e2e/free-ports.js';
@@ -60,8 +60,8 @@ export class RealServer {
     this.#program = startMemDb(this.#t, ['server', '--config', this.configFile], {
       directory: '/',
       checkout: this.checkout,
-      ...(environment === undefined ? {} : { environment }),
-      ...(through === undefined ? {} : { through }),
+      environment,
+      through,
     });
     return this.#program;
   }
@@ -72,8 +72,7 @@ export class RealServer {
   }
 
   async kill(): Promise<void> {
-    this.program.signal('SIGKILL');
-    await this.program.ended;
+    await this.program.kill();
   }
 }
 
@@ -111,12 +110,9 @@ export class RealCluster {
     const places = Array.from({ length: options.nodes }, (_, index) => options.place?.(index) ?? {});
     const addresses = places.map((place, index) => `${place.host ?? '127.0.0.1'}:${ports[index]}`);
     const keysFile = join(directory, 'keys.toml');
-    const secret = { client: newSecret(), node: newSecret(), admin: newSecret(), apps: newSecret() };
+    const [client, admin, node, apps] = ['client', 'admin', 'node', 'apps'].map((role) => newKey(role, `${role}s`));
+    writeKeysFile(keysFile, [client, node, admin, ...(options.hasApplications === true ? [apps] : [])]);
     const initialMembers = options.initialMembers ?? options.nodes;
-    const table = (role: keyof typeof secret): string =>
-      `[[key]]\nid = "${role}s"\nrole = "${role}"\nsecret = "${secret[role]}"\n`;
-    const apps = options.hasApplications === true ? table('apps') : '';
-    writeFileSync(keysFile, table('client') + table('node') + table('admin') + apps, { mode: 0o600 });
     const nodes = places.map((place, index) => {
       const home = join(directory, `node${index + 1}`);
       mkdirSync(home);
@@ -138,7 +134,7 @@ export class RealCluster {
       return new RealServer(t, configFile, place);
     });
     await Promise.all(nodes.slice(0, initialMembers).map((node) => node.start()));
-    return new RealCluster(t, nodes, addresses, secret, keysFile);
+    return new RealCluster(t, nodes, addresses, { client: client.secret, admin: admin.secret }, keysFile);
   }
 
   get programs(): Program[] {
@@ -192,8 +188,4 @@ function sentinelAddress(address: string): string {
 function clusterAddress(address: string): string {
   const { host, port } = parseAddress(address);
   return formatAddress({ host, port: port + 450 });
-}
-
-function newSecret(): string {
-  return randomBytes(32).toString('base64url');
 }

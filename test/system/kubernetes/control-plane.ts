@@ -1,13 +1,14 @@
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { delimiter, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { ExecutionContext } from 'ava';
+import type { Child } from '../../../bench/servers/child.js';
 import { freePorts } from '../e2e/free-ports.js';
 import type { Document } from '../e2e/manager-api.js';
-import { temporaryDirectory } from '../e2e/memdb-process.js';
+import { startServer, temporaryDirectory } from '../e2e/memdb-process.js';
 import type { Teardown } from '../e2e/teardown.js';
 import { hold } from '../fault/events.js';
 
@@ -53,7 +54,7 @@ export class ControlPlane {
   readonly #directory: string;
   readonly port: number;
   readonly #token: string = randomUUID();
-  #log = '';
+  readonly #servers: Child[] = [];
 
   private constructor(directory: string, port: number) {
     this.#directory = directory;
@@ -168,19 +169,12 @@ export class ControlPlane {
 
   #launch(t: Teardown, program: string, flags: Readonly<Record<string, string | number | boolean>>): void {
     const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-    const child = spawn(program, words, { env: this.#environment, stdio: ['ignore', 'ignore', 'pipe'] });
-    child.stderr.on('data', (chunk: Buffer) => {
-      this.#log = (this.#log + chunk.toString()).slice(-4000);
-    });
-    const ended = new Promise((resolve) => child.once('close', resolve));
-    const kill = (): void => void child.kill('SIGKILL');
-    // On a timeout AVA runs no teardowns.
-    process.once('exit', kill);
-    t.teardown(async () => {
-      process.off('exit', kill);
-      kill();
-      await ended;
-    });
+    const unset = Object.fromEntries(Object.keys(process.env).map((name) => [name, undefined]));
+    this.#servers.push(startServer(t, [program, ...words], { environment: { ...unset, ...this.#environment } }));
+  }
+
+  get #log(): string {
+    return this.#servers.map((server) => server.tail()).join('\n');
   }
 
   get #environment(): NodeJS.ProcessEnv {

@@ -7,8 +7,7 @@
  * name has `converting`, three nodes begin in format 4, and are killed amid the conversion of their tree.
  */
 
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -17,6 +16,8 @@ import { setTimeout } from 'node:timers/promises';
 import { brotliCompressSync, constants } from 'node:zlib';
 import type { Client } from '@memdb/client';
 import { Redis } from 'ioredis';
+import { Child } from '../../../bench/servers/child.js';
+import { newKey, writeKeysFile } from '../../../bench/servers/keys-file.js';
 import { COUNTERS, type Expected, LEDGERS, STRINGS } from './stored-data.js';
 
 const [program, library, archive] = process.argv.slice(2, 5).map((path) => resolve(path));
@@ -35,11 +36,8 @@ const memdb = (...words: string[]): string =>
   });
 const hasCollections = !memdb('--version').includes('0.1.0');
 
-let nodes: ChildProcess[] = [];
-process.once('exit', () => {
-  for (const node of nodes) node.kill('SIGKILL');
-  rmSync(directory, { recursive: true });
-});
+const nodes: Child[] = [];
+process.once('exit', () => rmSync(directory, { recursive: true }));
 
 function start(number: number, settings = ''): void {
   const config = `
@@ -62,13 +60,13 @@ function start(number: number, settings = ''): void {
     partitions = 8
     ${settings}`;
   writeFileSync(join(directory, `n${number}.toml`), config);
-  const words = [program, 'server', '--config', `n${number}.toml`];
-  nodes.push(spawn(process.execPath, words, { cwd: directory, stdio: ['ignore', 'ignore', 'inherit'] }));
+  nodes.push(
+    new Child(`n${number}`, [process.execPath, program, 'server', '--config', `n${number}.toml`], { directory }),
+  );
 }
 
 async function killAll(): Promise<void> {
-  await Promise.all(nodes.map((node) => node.kill('SIGKILL') && once(node, 'exit')));
-  nodes = [];
+  await Promise.all(nodes.splice(0).map((node) => node.kill()));
 }
 
 const bytesBySegment = new Map<string, number>();
@@ -113,10 +111,8 @@ async function writeCollections(): Promise<Expected['replies']> {
   return replies;
 }
 
-const keys = ['client', 'node', 'admin'].map(
-  (role) => `[[key]]\nid="${role}"\nrole="${role}"\nsecret="${secretOf(role)}"\n`,
-);
-writeFileSync(join(directory, 'keys.toml'), keys.join(''), { mode: 0o600 });
+const keys = ['client', 'node', 'admin'].map((role) => newKey(role, role, secretOf(role)));
+writeKeysFile(join(directory, 'keys.toml'), keys);
 for (const number of [1, 2, 3]) start(number, isConverting ? 'format = 4' : '');
 const { connect } = await import(library);
 const patience = { timeoutMs: 60_000, connectTimeoutMs: 60_000 };

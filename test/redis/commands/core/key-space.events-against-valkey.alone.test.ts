@@ -1,12 +1,12 @@
 import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { RealNode } from '../../../harness/support/real-node.js';
+import { startRedisOnSocket, whyNoRedis } from '../../../system/e2e/redis-process.js';
 import { COMMAND_EXAMPLES, linesOf } from '../../support/command-examples.js';
 import { clientAt, PASSWORD } from '../../support/node-client.js';
 import { ATOMIC_CONVERSATIONS } from '../../support/random-atomic-commands.js';
 import { encodedConversations } from '../../support/random-encoded-commands.js';
 import { partsOf, RawRedis, type Words } from '../../support/raw-redis.js';
-import { startRedis, whyNoRedis } from '../../support/redis-process.js';
 
 const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 300);
 const COMMANDS_EACH = 60;
@@ -43,7 +43,7 @@ async function serverOf(connect: () => Promise<RawRedis>): Promise<Server> {
 async function bothServers(t: ExecutionContext): Promise<readonly Server[] | undefined> {
   let why = whyNoRedis();
   if (why === undefined) {
-    const path = await startRedis(t, PASSWORD);
+    const path = await startRedisOnSocket(t, PASSWORD);
     const valkey = await serverOf(async () => {
       const client = await RawRedis.connect({ path });
       t.teardown(() => client.close());
