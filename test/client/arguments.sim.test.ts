@@ -11,7 +11,7 @@ test('malformed arguments are refused in every kind of database, and change noth
       const failure = await failureOf(Promise.resolve().then(call));
       t.regex(failure, new RegExp(`^bad-request not-applied.*${pattern.source}`), `${call}`);
     };
-    for (const db of [client, client.database(1), client.database(16)]) {
+    for (const db of [client, client.database(1), client.database(16), client.space('tenant')]) {
       await db.set('k', 'old');
       await refuses(/has no value/, () => db.compareAndSet('k', slip({ expected: 'old', value: 'new' })));
       await refuses(/has no expect/, () => db.compareAndSet('n', slip({ expect: 'old', next: 'new' })));

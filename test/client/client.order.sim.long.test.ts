@@ -1,21 +1,22 @@
-import type { Client, Database } from '@memdb/client';
+import type { Client, Database, Keyspace } from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import { BATCH_ITEMS_MAX } from '@memdb/protocol';
 import { z } from 'zod';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { type Calls, codeOf, each, many, pairsOf, type Subject, unorderedPairs } from './support/call-pairs.js';
 import { staged } from './support/staged.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 const [SERIAL, ALL] = [{ consistency: 'serial' }, { consistency: 'all' }] as const;
 const Typed = z.union([z.int(), z.object({ n: z.int().default(7) })]);
 const LONG_VALUE = 'x'.repeat(30_000);
 
-const setMany = (value: string) => (db: Database, keys: string[]) =>
+const setMany = (value: string) => (db: Keyspace, keys: string[]) =>
   resultsOf(db.setMany(keys.map((key) => [key, key.startsWith('long') ? LONG_VALUE : value])));
-const getMany = (db: Database, keys: string[]) => resultsOf(db.getMany(keys));
+const getMany = (db: Keyspace, keys: string[]) => resultsOf(db.getMany(keys));
 const upTo = (size: number) => (names: number) => Array.from({ length: size - names }, (_, at) => `filler${at}`);
 
-const OF_ALL_KEYS: Calls<Database> = {
+const OF_ALL_KEYS: Calls<Keyspace> = {
   get: each((db, key) => db.get(key)),
   getVersion: each((db, key) => db.getVersion(key)),
   contains: each((db, key) => db.contains(key)),
@@ -47,16 +48,16 @@ const OF_ALL_KEYS: Calls<Database> = {
   'sortedSet.increment': each((db, key) => db.sortedSet(key).increment('m', 1)),
   'list.pushLast': each((db, key) => db.list(key).pushLast('e')),
   'list.popFirst': each((db, key) => db.list(key).popFirst()),
+  change: each((db, key) => db.change(key, { then: { add: 10 } })),
   expire: each((db, key) => db.hash(key).expire({ ttlMs: 3_600_000 })),
 };
-const OF_PARTITIONED_KEYS: Calls<Database> = {
+const OF_PARTITIONED_KEYS: Calls<Keyspace> = {
   ...OF_ALL_KEYS,
-  quorumGet: each(async (db, key) => (await db.quorumGet(key)).value),
-  change: each((db, key) => db.change(key, { then: { add: 10 } })),
+  quorumGet: each(async (db, key) => (await (db as Database).quorumGet(key)).value),
 };
 
 /** Calls on both sides of a limit on the keys of one request, and beyond that on its bytes. */
-const batchesOf = (keysMax: number): Calls<Database> => ({
+const batchesOf = (keysMax: number): Calls<Keyspace> => ({
   'setMany at the limit': many(setMany('8'), upTo(keysMax)),
   'setMany beyond it': many(setMany('9'), upTo(keysMax + 1)),
   'getMany at the limit': many(getMany, upTo(keysMax)),
@@ -65,7 +66,7 @@ const batchesOf = (keysMax: number): Calls<Database> => ({
   'getMany of many bytes': many(getMany, () => Array(150).fill('long0')),
 });
 
-function keysOf(db: Database, calls: Calls<Database>, value: string | undefined): Subject<Database> {
+function keysOf(db: Keyspace, calls: Calls<Keyspace>, value: string | undefined): Subject<Keyspace> {
   return {
     calls,
     handles: () => [db, db],
@@ -74,19 +75,20 @@ function keysOf(db: Database, calls: Calls<Database>, value: string | undefined)
   };
 }
 
-for (const number of [0, 3, 16]) {
-  const calls = number < 16 ? OF_PARTITIONED_KEYS : OF_ALL_KEYS;
+for (const store of [0, 3, 16, SPACE]) {
+  const isPartitioned = store === 0 || store === 3;
+  const calls = isPartitioned ? OF_PARTITIONED_KEYS : OF_ALL_KEYS;
 
-  staged(`two calls on a key of database ${number} keep their order`, { nodes: 3 }, async (t, { db }) => {
+  staged(`two calls on a key of ${titleOf(store)} keep their order`, { nodes: 3 }, async (t, { db }) => {
     for (const value of [undefined, '1'])
-      t.deepEqual(await unorderedPairs(keysOf(db.database(number), calls, value), pairsOf(calls, calls)), []);
+      t.deepEqual(await unorderedPairs(keysOf(storeOf(db, store), calls, value), pairsOf(calls, calls)), []);
   });
 
-  if (number === 3) continue;
-  staged(`a call of several requests keeps its place in database ${number}`, {}, async (t, { db }) => {
-    const batches = batchesOf(number < 16 ? BATCH_ITEMS_MAX : 1000);
-    const subject = keysOf(db.database(number), { ...calls, ...batches }, '1');
-    await db.database(number).set('long0', LONG_VALUE);
+  if (store === 3) continue;
+  staged(`a call of several requests keeps its place in ${titleOf(store)}`, {}, async (t, { db }) => {
+    const batches = batchesOf(isPartitioned ? BATCH_ITEMS_MAX : 1000);
+    const subject = keysOf(storeOf(db, store), { ...calls, ...batches }, '1');
+    await storeOf(db, store).set('long0', LONG_VALUE);
     for (const [name, call] of Object.entries(batches))
       for (const pairs of [pairsOf({ [name]: call }, { ...calls, ...batches }), pairsOf(calls, { [name]: call })])
         t.deepEqual(await unorderedPairs(subject, pairs), []);
@@ -97,7 +99,7 @@ staged('two handles of one database keep the order before the client knows its n
   const calls = { ...OF_ALL_KEYS, long: many(setMany('9'), upTo(1001)) };
   const clients: Client[] = [];
   for (const isOwnFirst of [true, false]) {
-    const handles = (): [Database, Database] => {
+    const handles = (): [Keyspace, Keyspace] => {
       const db = libraryClient(stage.cluster, stage.ports, { timeoutMs: 5000 });
       clients.push(db);
       return isOwnFirst ? [db.atomic(), db.database(16)] : [db.database(16), db.atomic()];

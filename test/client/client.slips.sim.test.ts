@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
-import type { Client, Database, Transaction } from '@memdb/client';
+import type { Client, Keyspace, Transaction } from '@memdb/client';
 import test from 'ava';
 import { all, failureOf, withClient } from './support/client-stage.js';
 
@@ -67,8 +67,6 @@ const NEEDED: Record<string, object> = {
   expire: { ttlMs: HOUR_MS },
 };
 const COLLECTIONS = ['hash', 'setOf', 'sortedSet', 'list'] as const;
-/** An atomic database refuses these whatever they get. */
-const NOT_ATOMIC = ['change', 'quorumGet'];
 
 type Handle = Record<string, (...given: unknown[]) => unknown>;
 type Place = (use: (handle: unknown) => Promise<void>) => Promise<unknown>;
@@ -83,7 +81,7 @@ function placesOf(db: Client, { handle, method }: Row): Place[] {
     (open: (tx: Transaction) => unknown): Place =>
     (use) =>
       db.atomic().transaction((tx) => use(open(tx)));
-  const databases: Database[] = NOT_ATOMIC.includes(method) ? [db.database(1)] : [db.database(1), db.atomic()];
+  const databases: Keyspace[] = [db.database(1), ...(method === 'quorumGet' ? [] : [db.atomic(), db.space('tenant')])];
   const collection = COLLECTIONS.find((name) => name === handle);
   if (collection !== undefined)
     return [
@@ -93,7 +91,8 @@ function placesOf(db: Client, { handle, method }: Row): Place[] {
   if (handle === 'tx') return [inTransaction((tx) => tx)];
   if (handle === 'txJson') return [inTransaction((tx) => tx.json())];
   if (handle === 'json') return databases.map((one) => at(one.json()));
-  if (method === 'transaction') return [at(db.atomic())];
+  if (method === 'transaction') return [at(db.atomic()), at(db.space('tenant'))];
+  if (handle === 'space') return [at(db.space('tenant'))];
   if (handle === 'db') return [db, ...databases].filter((one) => method in one).map(at);
   return [
     (use) => use(handle === 'admin' ? db.admin : handle === 'counter' ? db.counter('k') : db.election('election')),
@@ -131,7 +130,7 @@ function variantsOf({ method, kinds, takes }: Row, id: unknown): { right: unknow
 }
 
 async function fill(db: Client): Promise<void> {
-  for (const one of [db, db.database(1), db.atomic()]) await one.set('k', '1');
+  for (const one of [db, db.database(1), db.atomic(), db.space('tenant')]) await one.set('k', '1');
   await db.counter('k').add(1n, { consistency: 'serial' });
   for (const one of [db, db.atomic()])
     await Promise.all([
@@ -144,7 +143,7 @@ async function fill(db: Client): Promise<void> {
 
 async function contentOf(db: Client): Promise<unknown[]> {
   const content: unknown[] = [await db.counter('k').get()];
-  for (const one of [db, db.database(1), db.atomic()]) {
+  for (const one of [db, db.database(1), db.atomic(), db.space('tenant')]) {
     content.push(await all(one.range()), await one.getVersion('k'));
     for (const name of COLLECTIONS)
       content.push(await all<unknown>(one[name](name).scan()), await one[name](name).expiresAt());
@@ -180,13 +179,14 @@ test('each call refuses every slip, and changes nothing', (t) =>
 
 /** These take no options, or serve gateways and tools. */
 const OTHER_METHODS =
-  /^(constructor|asBytes|json|hash|setOf|sortedSet|list|database|atomic|ready|close|on|off|useKey|resign|relay.*|openSnapshot|replicaState|executeUnlessEmpty|scanMembers)$/;
+  /^(constructor|asBytes|json|hash|setOf|sortedSet|list|database|atomic|space|listNames|createWatchSource|ready|close|on|off|useKey|resign|relay.*|openSnapshot|replicaState|executeUnlessEmpty|scanMembers)$/;
 
 test('the table has every call of the client and its handles', (t) =>
   withClient({ nodes: 1, replicationFactor: 1 }, async (db) => {
     const prototypes = Object.entries({
       db,
       json: db.json(),
+      space: db.space('tenant'),
       counter: db.counter('k'),
       election: db.election('k'),
       ...Object.fromEntries(COLLECTIONS.map((name) => [name, db[name]('k')])),

@@ -2,17 +2,19 @@ import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { all, failureOf, pass, withClient } from './support/client-stage.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
-for (const number of [0, 3, 16]) {
-  test(`database ${number} of the client stores, compares and lists keys that no other database sees`, (t) =>
+for (const store of [0, 3, 16, SPACE]) {
+  test(`${titleOf(store)} of the client stores, compares and lists keys that no other store sees`, (t) =>
     withClient({ valueBytesMax: 4096 }, async (db, cluster) => {
-      const [own, others] = [db.database(number), [0, 3, 4, 16, 17].filter((other) => other !== number)];
+      const [own, others] = [storeOf(db, store), [0, 3, 4, 16, 17].filter((other) => other !== store)];
+      await db.space('other space').set('other', 'space');
       for (const other of others) await db.database(other).set('other', `${other}`);
       const bytes = Uint8Array.of(0, 255, 13, 10);
       void own.set('name', 'Ädä');
       t.is(await own.get('name'), 'Ädä', 'calls on one key keep their order');
       await own.set(bytes, bytes, { expiresAt: new Date('2030-01-01Z') });
-      t.deepEqual([await own.getBytes(bytes), await own.get('other'), own.number], [bytes, undefined, number]);
+      t.deepEqual([await own.getBytes(bytes), await own.get('other')], [bytes, undefined]);
       t.deepEqual((await own.getVersion(bytes)).expiresAt, new Date('2030-01-01Z'));
       t.deepEqual([await own.contains('name'), await own.contains('other')], [true, false]);
 
@@ -50,7 +52,7 @@ for (const number of [0, 3, 16]) {
       );
       t.deepEqual((await own.getManyBytes([bytes]))[0].value, bytes);
       t.is(new Set(await all(own.keys({ prefix: 'k*' }))).size, 1200);
-      t.is((await all(own.keys())).length, 1203);
+      t.is((await all(own.keys())).length, store === 0 ? 1204 : 1203);
       t.deepEqual([...(await all(own.keysBytes({ prefix: Uint8Array.of(0) })))[0]], [...bytes]);
 
       await Promise.all([own.list('l').pushLast(['a', 'b']), own.setOf('s').add('m'), own.sortedSet('z').add('m', 2)]);
@@ -80,11 +82,11 @@ test('Redis clients see the keys of the databases of the client', (t) =>
 test('a database of the client refuses what its kind cannot do, with the reason', (t) =>
   withClient({}, async (db) => {
     const [spread, atomic] = [db.database(15), db.database(16)];
-    t.regex(await failureOf(spread.transaction(() => {})), /^not-supported.*all over the cluster.*db\.database\(16\)/);
-    t.regex(await failureOf(atomic.change('k', { then: 'delete' })), /^not-supported.*Use transaction or cas/);
+    t.regex(await failureOf(spread.transaction(() => {})), /^not-supported.*all over the cluster.*db\.space\(/);
     t.regex(await failureOf(atomic.quorumGet('k')), /^not-supported.*replicated as a whole/);
     t.regex(await failureOf(atomic.set('k', 'v', { consistency: 'all' })), /^not-supported.*majority/);
     t.is((await spread.change('k', { then: { add: 2 } })).sum, 2n);
     t.is((await spread.quorumGet('k')).value, '2');
+    t.deepEqual([spread.number, atomic.number], [15, 16]);
     for (const number of [-1, 256, 1.5, '16']) t.throws(() => db.database(number as number), { message: /0 to 255/ });
   }));

@@ -2,18 +2,19 @@ import { type Database, keyOf, type MemDbError, prefixOf } from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import { createApplication } from '../provisioning/staged-applications.js';
 import { all, staged } from './support/staged.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 const namesOf = (prefix: string, length: number): string[] =>
   Array.from({ length }, (_, at) => `${prefix}${1000 + at}`);
 const pairsOf = (keys: string[], value = 'v'): [string, string][] => keys.map((key) => [key, value]);
 const keysOf = async (database: Pick<Database, 'keys'>): Promise<string[]> => (await all(database.keys())).sort();
 
-for (const number of [0, 3, 16]) {
+for (const store of [0, 3, 16, SPACE]) {
   staged(
-    `deleteMany in database ${number} deletes every type, and keeps its place among the calls`,
+    `deleteMany in ${titleOf(store)} deletes every type, and keeps its place among the calls`,
     {},
     async (t, { db }) => {
-      const database = number === 0 ? db : db.database(number);
+      const database = store === 0 ? db : storeOf(db, store);
       await Promise.all([
         database.cas('serial', undefined, 'v'),
         database.hash('hash').set('a', 'b'),
@@ -34,10 +35,10 @@ for (const number of [0, 3, 16]) {
   );
 
   staged(
-    `deleteRange in database ${number} deletes and counts the keys within its bounds, in steps`,
+    `deleteRange in ${titleOf(store)} deletes and counts the keys within its bounds, in steps`,
     {},
     async (t, { db }) => {
-      const database = number === 0 ? db : db.database(number);
+      const database = store === 0 ? db : storeOf(db, store);
       await database.setMany(pairsOf([...namesOf('a:', 1200), 'a', 'b', 'c', 'd']));
       await database.list('a:list').pushLast('x');
       await db.database(1).set('a:1', 'v');
@@ -55,14 +56,14 @@ for (const number of [0, 3, 16]) {
         [1199, 0],
       );
       t.deepEqual([await database.deleteRange({ end: 'b' }), await database.deleteRange({ start: 'c' })], [1, 2]);
-      t.deepEqual([await keysOf(db.database(number)), await keysOf(db.database(1))], [['b'], ['a:1']]);
+      t.deepEqual([await keysOf(storeOf(db, store)), await keysOf(db.database(1))], [['b'], ['a:1']]);
     },
   );
 }
 
 staged('deleteRange takes keys with parts by whole parts, and by bounds of their type', {}, async (t, { db }) => {
   const days = [1, 2, 3].map((day) => new Date(Date.UTC(2027, 0, day)));
-  for (const database of [db.database(0), db.atomic()]) {
+  for (const database of [db.database(0), db.atomic(), db.space(SPACE)]) {
     await database.setMany(pairsOf(['acme', 'acme-eu'].flatMap((name) => days.map((day) => keyOf(name, day, 'id')))));
     const prefix = prefixOf('acme');
     for (const [options, message] of [

@@ -3,6 +3,7 @@ import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { clientOn, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 /** `node` is the first replica of every key. The key `key` has the value `old`. */
 function withTwoClients(program: (db: Client, other: Client, cluster: SimCluster, node: string) => Promise<void>) {
@@ -117,12 +118,12 @@ test('a set of a key that a reply has shown to be serial is exact when its node 
     t.is(await db.get('key'), 'other');
   }));
 
-for (const number of [0, 3, 16])
-  test(`a typed write of database ${number} keeps its place while its schema works`, (t) =>
+for (const store of [0, 3, 16, SPACE])
+  test(`a typed write of ${titleOf(store)} keeps its place while its schema works`, (t) =>
     withClient({}, async (db, cluster) => {
       const validate = (value: unknown) =>
         pass(cluster, 50).then(() => (value === 'bad' ? { issues: [{ message: 'bad' }] } : { value }));
-      const keys = db.database(number);
+      const keys = storeOf(db, store);
       const typed = keys.json({ '~standard': { validate } });
       const results = await Promise.all([
         typed.setIfAbsent('key', 'first'),

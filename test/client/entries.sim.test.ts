@@ -1,8 +1,9 @@
 import { all, staged } from './support/staged.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
-for (const number of [0, 3, 16])
-  staged(`the entries of database ${number} go on from a cursor, also when its key is gone`, {}, async (t, { db }) => {
-    const database = db.database(number);
+for (const store of [0, 3, 16, SPACE])
+  staged(`the entries of ${titleOf(store)} go on from a cursor, also when its key is gone`, {}, async (t, { db }) => {
+    const database = storeOf(db, store);
     const pairs = Array.from({ length: 1500 }, (_, at): [string, string] => [`k${at}`, `v${at}`]);
     await database.setMany([...pairs, ['other', 'x']]);
     await database.list('klist').pushLast('x');
@@ -19,7 +20,7 @@ for (const number of [0, 3, 16])
     const strict = database.entries({ prefix: 'kl' });
     await t.throwsAsync(strict.next(), { code: 'wrong-type', message: /"klist" holds a collection/ });
     t.like(await strict.next(), { done: true });
-    t.deepEqual(await all(db.entries({ prefix: 'o' })), number === 0 ? [{ key: 'other', value: 'x' }] : []);
+    t.deepEqual(await all(db.entries({ prefix: 'o' })), store === 0 ? [{ key: 'other', value: 'x' }] : []);
   });
 
 for (const [what, added, removed] of [

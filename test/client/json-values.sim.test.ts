@@ -3,6 +3,7 @@ import { databaseKeyPrefix } from '@memdb/protocol';
 import { z } from 'zod';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { staged } from './support/staged.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 const Item = z.object({ left: z.number().min(0) });
 
@@ -29,15 +30,15 @@ staged(
   },
 );
 
-for (const number of [0, 16])
+for (const store of [0, 16, SPACE])
   staged(
-    `concurrent updates in database ${number} all count, and keep the expiry`,
+    `concurrent updates in ${titleOf(store)} all count, and keep the expiry`,
     { nodes: 3 },
     async (t, { db, cluster, world }) => {
       const other = libraryClient(cluster, world.createPorts('other'), { timeoutMs: 5000 });
-      const [items, others] = [db, other].map((client) => client.database(number).json(Item));
+      const [items, others] = [db, other].map((client) => storeOf(client, store).json(Item));
       await items.set('a', { left: 0 }, { ttlMs: 60_000 });
-      const { expiresAt } = await db.database(number).getVersion('a');
+      const { expiresAt } = await storeOf(db, store).getVersion('a');
       const results = await Promise.all(
         Array.from({ length: 40 }, (_, at) =>
           (at % 2 ? items : others).update('a', (item) => ({ left: (item?.left ?? 0) + 1 })),
@@ -52,7 +53,7 @@ for (const number of [0, 16])
         items.update('a', () => undefined as never),
         { code: 'bad-request' },
       );
-      t.like(await db.database(number).getVersion('a'), { value: '{"left":40}', expiresAt });
+      t.like(await storeOf(db, store).getVersion('a'), { value: '{"left":40}', expiresAt });
     },
   );
 
@@ -72,9 +73,9 @@ staged('a transaction has typed values, and commits nothing beside one that is n
   t.true(await db.atomic().contains('a'));
 });
 
-for (const number of [0, 16]) {
-  staged(`an update in database ${number} keeps an expiry that has changed while it ran`, {}, async (t, { db }) => {
-    const database = db.database(number);
+for (const store of [0, 16, SPACE]) {
+  staged(`an update in ${titleOf(store)} keeps an expiry that has changed while it ran`, {}, async (t, { db }) => {
+    const database = storeOf(db, store);
     for (const [before, meanwhile] of [
       [4000, 3_600_000],
       [undefined, 60_000],
@@ -91,10 +92,10 @@ for (const number of [0, 16]) {
     }
   });
 
-  staged(`an update in database ${number} counts once when its reply is lost`, { nodes: 3 }, async (t, stage) => {
-    const counts = stage.db.database(number).json<number>();
+  staged(`an update in ${titleOf(store)} counts once when its reply is lost`, { nodes: 3 }, async (t, stage) => {
+    const counts = storeOf(stage.db, store).json<number>();
     await counts.set('a', 0);
-    const { owners } = await stage.db.explain(number === 0 ? 'a' : databaseKeyPrefix(number));
+    const { owners } = await stage.db.explain(store === 0 ? 'a' : store === 16 ? databaseKeyPrefix(16) : SPACE);
     const updated = counts.update('a', (count = 0) => {
       stage.world.cut(stage.cluster.nameOf(owners[0].node) as string, 'operator', { oneWay: true });
       return count + 1;
@@ -114,19 +115,19 @@ staged('a generated default is stored by set, update and a transaction', {}, asy
   t.is((await orders.get('b'))?.id, id);
 });
 
-for (const number of [0, 16])
+for (const store of [0, 16, SPACE])
   staged(
-    `typed values in database ${number} are created once, read many at a time, and deleted`,
+    `typed values in ${titleOf(store)} are created once, read many at a time, and deleted`,
     {},
     async (t, { db }) => {
-      const items = db.database(number).json(Item);
+      const items = storeOf(db, store).json(Item);
       t.deepEqual(await Promise.all([1, 2].map((left) => items.setIfAbsent('a', { left }, { ttlMs: 9000 }))), [
         true,
         false,
       ]);
-      t.truthy((await db.database(number).getVersion('a')).expiresAt);
+      t.truthy((await storeOf(db, store).getVersion('a')).expiresAt);
       await t.throwsAsync(items.setIfAbsent('b', { left: -1 }), { code: 'bad-request' });
-      await db.database(number).set('text', 'no JSON');
+      await storeOf(db, store).set('text', 'no JSON');
       const results = await resultsOf(items.getMany(['a', 'b', 'text', '']));
       t.deepEqual(
         results.map(({ value, error }) => error?.code ?? value),
@@ -134,6 +135,6 @@ for (const number of [0, 16])
       );
       await items.delete('a');
       t.is(await items.get('a'), undefined);
-      await t.throwsAsync(db.database(number).set('a', { left: 1 } as never), { message: /db\.json\(\)\.set/ });
+      await t.throwsAsync(storeOf(db, store).set('a', { left: 1 } as never), { message: /db\.json\(\)\.set/ });
     },
   );

@@ -7,7 +7,7 @@ const errorOf = (batch: Promise<unknown>) => batch.catch((error) => error) as Pr
 
 test('a batch rejects with the first error and all results, and is unknown if any key may be written', (t) =>
   withClient({}, async (client, cluster) => {
-    const databases = [client, client.database(3), client.database(16)];
+    const databases = [client, client.database(3), client.database(16), client.space('tenant')];
     for (const db of databases) {
       await db.hash('hash').set('f', 'v');
       const partial = await errorOf(db.setMany(['a', '', 'b'].map((key) => [key, '1'])));

@@ -3,6 +3,7 @@ import { SimRandom } from '../harness/simulator/world/sim-random.js';
 import { SEED } from '../harness/support/seed.js';
 import { failureOf } from './support/client-stage.js';
 import { all, staged } from './support/staged.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 type Ranged = Pick<Client, 'range'>;
 
@@ -25,16 +26,17 @@ function expectedRows(names: readonly string[], options: Record<string, string |
   return [...new Set(options.reverse ? rows.reverse() : rows)];
 }
 
-for (const [number, nodes] of [
+for (const [store, nodes] of [
   [0, 5],
   [3, 3],
   [16, 3],
-])
-  staged(`random ranges of database ${number} equal a sorted list, also by cursors`, { nodes }, async (t, { db }) => {
+  [SPACE, 3],
+] as const)
+  staged(`random ranges of ${titleOf(store)} equal a sorted list, also by cursors`, { nodes }, async (t, { db }) => {
     const random = new SimRandom(SEED);
     const text = (most: number): string =>
       Array.from({ length: 1 + random.below(most) }, () => random.pick(LETTERS)).join('');
-    const database = db.database(number);
+    const database = storeOf(db, store);
     const drawn = [...new Set(Array.from({ length: 200 }, () => text(4)))];
     await db.database(1).set('a', 'of another database');
     await db.counter('a:counter').add(1n);

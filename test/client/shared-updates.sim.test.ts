@@ -2,15 +2,16 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { clientOn, cutOff, failureOf, pass, withClient } from './support/client-stage.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 const next = (count = 0): number => count + 1;
 const many = <Item>(length: number, make: (at: number) => Item): Item[] => Array.from({ length }, (_, at) => make(at));
 const fateOf = (call: Promise<unknown>): Promise<unknown> => call.catch(({ code, message }) => code ?? message);
 
-for (const number of [0, 16])
-  test(`waiting updates in database ${number} share one read and one write, and each has its own result`, (t) =>
+for (const store of [0, 16, SPACE])
+  test(`waiting updates in ${titleOf(store)} share one read and one write, and each has its own result`, (t) =>
     withClient({}, async (db) => {
-      const database = db.database(number);
+      const database = storeOf(db, store);
       await database.set('left', '150');
       const [before, buyer, seen] = [db.stats.operations, new AsyncLocalStorage<number>(), [] as unknown[]];
       const buy = async (left = 0): Promise<number> => {
@@ -129,10 +130,10 @@ test('an update that has ended before the write leaves no trace in it', (t) =>
     t.is(await counts.get('a'), 2);
   }));
 
-for (const number of [0, 16])
-  test(`in database ${number} only the update whose value is too long fails, and each expiry counts in its turn`, (t) =>
+for (const store of [0, 16, SPACE])
+  test(`in ${titleOf(store)} only the update whose value is too long fails, and each expiry counts in its turn`, (t) =>
     withClient({ valueBytesMax: 4096 }, async (db) => {
-      const database = db.database(number);
+      const database = storeOf(db, store);
       const texts = database.json<string>();
       const fates = many(9, (at) =>
         fateOf(texts.update('a', (text = '') => text + `${at}`.repeat(at === 5 ? 5000 : 1))),

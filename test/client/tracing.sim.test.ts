@@ -1,4 +1,5 @@
-import type { MemDbError } from '@memdb/client';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { MemDbError, TracedCall } from '@memdb/client';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
 import { traceMemDb } from '../../examples/tracing.js';
 import { staged } from './support/staged.js';
@@ -19,6 +20,21 @@ staged('the example makes one span of each call', {}, async (t, { db }) => {
     .getFinishedSpans()
     .map(({ name, attributes }) => [name, attributes['db.namespace'], attributes['error.type']].join());
   t.deepEqual(spans, ['set,,', 'cas,3,', 'counter.subtract,,', 'get,,', 'transaction,16,', 'hget,,wrong-type']);
+});
+
+staged('a call in a space is traced once, with the name of the space', {}, async (t, { db }) => {
+  const calls: string[] = [];
+  const note = (traced: unknown): void => {
+    const { call, key, database, space } = traced as TracedCall;
+    calls.push([call, key, database, space].join());
+  };
+  subscribe('tracing:memdb:call:start', note);
+  const acme = db.space('acme');
+  await acme.set('a', '1');
+  await acme.hash('h').get('f');
+  await acme.drop();
+  unsubscribe('tracing:memdb:call:start', note);
+  t.deepEqual(calls, ['set,a,,acme', 'hget,h,,acme', 'space.drop,acme,,acme']);
 });
 
 staged('the example exports no stored value, also when an error quotes one', {}, async (t, { db }) => {

@@ -1,4 +1,4 @@
-import type { Database, ManyResult } from '@memdb/client';
+import type { Keyspace, ManyResult } from '@memdb/client';
 
 /** One call on each of these names. A call of many keys makes one call of all. */
 export type Call<Handle> = (handle: Handle, names: readonly string[]) => Promise<unknown>[];
@@ -11,9 +11,9 @@ export function each<Handle>(call: (handle: Handle, name: string) => Promise<unk
 
 /** One call whose keys end with the names. */
 export function many(
-  call: (handle: Database, keys: string[]) => Promise<ManyResult<unknown>[]>,
+  call: (handle: Keyspace, keys: string[]) => Promise<ManyResult<unknown>[]>,
   fillersOf: (names: number) => string[],
-): Call<Database> {
+): Call<Keyspace> {
   return (handle, names) => {
     const results = call(handle, [...fillersOf(names.length), ...names]);
     return names.map(async (_, at) => {

@@ -55,7 +55,7 @@ export function cutOff({ world, names }: SimCluster, machine: string, oneWay = f
   for (const node of names) world.cut(node, machine, { oneWay });
 }
 
-/** The name of the node that drives the rounds of a key, or of an atomic database. */
+/** The name of the node that drives the rounds of a key, of a space, or of an atomic database. */
 export async function proposerOf(db: Client, cluster: SimCluster, key: string | number): Promise<string> {
   const { owners } = await db.explain(typeof key === 'number' ? databaseKeyPrefix(key) : key);
   return cluster.nameOf(owners[0].node) as string;

@@ -68,6 +68,12 @@ const CHANGE_FIELD_NAMES: readonly string[] = ['if', 'then', 'expiry'];
 
 /** Validates the arguments of `db.change` (a conditional update) and builds its operation. Throws MemDbError. */
 export function changeOperation(name: Key, change: Change): SerialOperation {
+  const { wire, ttlMs } = checkedChange(change);
+  return wireChangeOperation(name, wire, { ttlMs });
+}
+
+/** Throws MemDbError for an invalid change. */
+export function checkedChange(change: Change): { readonly wire: KeyChange; readonly ttlMs: number } {
   const usage = "a change is { if, then, expiry }, such as { if: 'absent', then: { set: 'v' } }";
   if (typeof change !== 'object' || change === null) throw badArgument(`${usage}, not ${String(change)}.`);
   const unknown = Object.keys(change).find((part) => !CHANGE_FIELD_NAMES.includes(part));
@@ -87,7 +93,7 @@ export function changeOperation(name: Key, change: Change): SerialOperation {
     expiry: expiryOf(expiry),
     tells: effect.kind === 'add' ? 'after' : 'before',
   };
-  return wireChangeOperation(name, wire, { ttlMs });
+  return { wire, ttlMs };
 }
 
 /** Builds the operation for a conditional update given in wire format. A nonzero `expiry` overrides the update's. */

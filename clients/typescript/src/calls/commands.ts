@@ -27,21 +27,26 @@ import { type SerialOperation, serialKeyOperation } from './serial-operation.js'
 /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
 const COMMANDS_BYTES_MAX: number = VALUE_BYTES_HARD_MAX - 32;
 
+export interface RelayOptions extends OperationOptions {
+  /** Whether the commands run inside the space at the key. */
+  readonly space?: boolean | undefined;
+}
+
 /** Runs Redis commands on one key at its proposer. The replies are in RESP2. A write takes effect once. */
 export async function runCommands(
   calls: Calls,
   name: Key,
   commands: readonly CommandWords[],
   isWrite: boolean,
-  options: OperationOptions | undefined,
+  options: RelayOptions | undefined,
 ): Promise<CommandsReply> {
-  if (isWrite) return calls.serial(executeOperation(name, commands), options, decodeCommandsReply);
-  return calls.prepared(queryRequest(name, commands, decodeCommandsReply), options);
+  if (isWrite) return calls.serial(executeOperation(name, commands, options?.space), options, decodeCommandsReply);
+  return calls.prepared(queryRequest(name, commands, decodeCommandsReply, options?.space), options);
 }
 
 /** Builds the serial operation for commands that may write. Throws MemDbError for a bad key or too many bytes. */
-export function executeOperation(name: Key, commands: readonly CommandWords[]): SerialOperation {
-  return serialKeyOperation(Opcode.execute, name, fieldsOf(commands));
+export function executeOperation(name: Key, commands: readonly CommandWords[], isSpace = false): SerialOperation {
+  return serialKeyOperation(isSpace ? Opcode.spaceExecute : Opcode.execute, name, fieldsOf(commands));
 }
 
 /** Builds the request for commands that only read. Throws MemDbError for a bad key or too many bytes. */
@@ -49,10 +54,16 @@ export function queryRequest<Result>(
   name: Key,
   commands: readonly CommandWords[],
   read: ReadBody<Result>,
+  isSpace = false,
 ): PreparedRequest<Result> {
   const target = { namespace: Namespace.key, key: checkedKeyBytes(name) };
   const body = encodeSerialRequest({ ...fieldsOf(commands), ...target, id: undefined, isRepeated: false }, false);
-  return { opcode: Opcode.query, body, target: { kind: 'owners', name: target, skip: 0 }, read };
+  return {
+    opcode: isSpace ? Opcode.spaceQuery : Opcode.query,
+    body,
+    target: { kind: 'owners', name: target, skip: 0 },
+    read,
+  };
 }
 
 /** The reply to a `query` or `execute`. */

@@ -1,6 +1,7 @@
 import { type CommandsReply, type CommandWords, decodeResp, type RespValue } from '@memdb/protocol';
-import type { Key, OperationOptions } from '../options.js';
+import type { Key } from '../options.js';
 import { bytesOf } from '../request/text.js';
+import type { RelayOptions } from './commands.js';
 
 /** A Redis command. A string is sent as UTF-8. */
 export type Command = readonly (string | number | Uint8Array)[];
@@ -10,7 +11,7 @@ export interface CommandRelay {
     key: Key,
     commands: readonly CommandWords[],
     isWrite: boolean,
-    options?: OperationOptions,
+    options?: RelayOptions,
   ): Promise<CommandsReply>;
 }
 
@@ -20,7 +21,7 @@ export async function sendCommands(
   key: Key,
   commands: readonly Command[],
   isWrite: boolean,
-  options?: OperationOptions,
+  options?: RelayOptions,
 ): Promise<RespValue[]> {
   const words = commands.map((command) => command.map((word) => bytesOf(typeof word === 'number' ? `${word}` : word)));
   return (await relay.relayCommands(key, words, isWrite, options)).replies.map(decodeResp);

@@ -6,6 +6,7 @@ import {
   appendSerialRequest,
   checkSerialAmount,
   clientOperationId,
+  decodeChangeReply,
   decodeCommandsReply,
   decodeResolveReply,
   decodeResp,
@@ -24,6 +25,7 @@ import {
   readOperationId,
   type SerialName,
   type SerialRequest,
+  viewOf,
   withoutOutcome,
   writeOperationId,
 } from '@memdb/protocol';
@@ -32,7 +34,7 @@ import type { Key, Value } from '../options.js';
 import type { Random } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import type { PreparedRequest, RequestBody } from '../request/prepared-request.js';
-import { byteLength } from '../request/text.js';
+import { byteLength, isBytes } from '../request/text.js';
 import { AnsweredIds } from './answered-ids.js';
 import { checkedKeyBytes } from './arguments.js';
 
@@ -43,7 +45,7 @@ export type Settlement = 'applied' | 'not-applied' | 'unknown';
 export interface SerialOperation extends SerialName {
   readonly opcode: Opcode;
   /**
-   * Commands of an atomic database whose first reply says whether they took effect (`hasTakenEffect`). The database may
+   * Commands of a space or an atomic database whose first reply says whether they took effect (`hasTakenEffect`). The database may
    * count them as applied although their condition failed, since testing it removes expired keys.
    */
   readonly isConditional?: boolean;
@@ -133,7 +135,7 @@ export function boundedAddOperation(
 /** Length of the header (id and namespace) that precedes the key in a base64url-decoded `operationId`. */
 const ID_HEADER_BYTES: number = OPERATION_ID_BYTES + 1;
 /** Set in that header's byte of the namespace. */
-const CONDITIONAL_FLAG = 0x80;
+const [CONDITIONAL_FLAG, SPACE_FLAG] = [0x80, 0x40];
 
 /**
  * Generates the ids by which nodes deduplicate serial (Paxos) operations: a session id and a sequence number. Sequence
@@ -203,6 +205,7 @@ function readSettlement(bytes: Uint8Array, view: DataView, start: number, end: n
 
 /** Whether conditional commands took effect, by their first reply. A guard that fails leaves no replies. */
 export function hasTakenEffect(first: RespValue | undefined): boolean {
+  if (isBytes(first)) return decodeChangeReply(first, viewOf(first), 0, first.length).applied;
   return first === 1 || (typeof first === 'object' && first !== null && 'status' in first);
 }
 
@@ -210,10 +213,15 @@ export function hasTakenEffect(first: RespValue | undefined): boolean {
  * Builds the request for the replies that a database keeps of conditional commands that it counts as applied. It is a
  * retry of their id without any commands, so it can change nothing.
  */
-export function storedVerdictRequest({ id, namespace, key }: OperationReference): PreparedRequest<Settlement> {
+export function storedVerdictRequest({
+  id,
+  namespace,
+  key,
+  isInSpace,
+}: OperationReference): PreparedRequest<Settlement> {
   const value = encodeCommands([], 2);
   return {
-    opcode: Opcode.execute,
+    opcode: isInSpace ? Opcode.spaceExecute : Opcode.execute,
     body: encodeSerialRequest({ namespace, key, ttlMs: 0, id, isRepeated: true, expected: undefined, value }, false),
     target: { kind: 'owners', name: { namespace, key }, skip: 0 },
     read: (...body) => {
@@ -233,13 +241,15 @@ export function readSerialAddSum(bytes: Uint8Array, view: DataView, start: numbe
 interface OperationReference extends SerialName {
   readonly id: OperationId;
   readonly isConditional: boolean;
+  readonly isInSpace: boolean;
 }
 
 /** Formats the `operationId` string that errors carry: id, namespace byte and key, in base64url. */
-function formatOperationId(id: OperationId, { namespace, key, isConditional }: SerialOperation): string {
+function formatOperationId(id: OperationId, { opcode, namespace, key, isConditional }: SerialOperation): string {
   const bytes = Buffer.alloc(ID_HEADER_BYTES + key.length);
   writeOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0, id);
-  bytes[OPERATION_ID_BYTES] = namespace | (isConditional === true ? CONDITIONAL_FLAG : 0);
+  bytes[OPERATION_ID_BYTES] =
+    namespace | (isConditional === true ? CONDITIONAL_FLAG : 0) | (opcode === Opcode.spaceExecute ? SPACE_FLAG : 0);
   bytes.set(key, ID_HEADER_BYTES);
   return bytes.toString('base64url');
 }
@@ -248,13 +258,14 @@ function formatOperationId(id: OperationId, { namespace, key, isConditional }: S
 export function parseOperationId(text: string): OperationReference {
   const bytes = Buffer.from(String(text), 'base64url');
   const kind = bytes[OPERATION_ID_BYTES] ?? 0;
-  const namespace = kind & ~CONDITIONAL_FLAG;
+  const namespace = kind & ~(CONDITIONAL_FLAG | SPACE_FLAG);
   const isSound = bytes.length > ID_HEADER_BYTES && namespace <= Namespace.counter;
   if (!isSound || bytes.toString('base64url') !== text) {
     throw badArgument('operationId must be the one that an error of a serial operation carries.');
   }
   const id = readOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0);
-  return { id, namespace, key: Uint8Array.from(bytes.subarray(ID_HEADER_BYTES)), isConditional: kind !== namespace };
+  const key = Uint8Array.from(bytes.subarray(ID_HEADER_BYTES));
+  return { id, namespace, key, isConditional: (kind & CONDITIONAL_FLAG) !== 0, isInSpace: (kind & SPACE_FLAG) !== 0 };
 }
 
 /**

@@ -7,7 +7,7 @@ import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
-import { runCall } from '../request/tracing.js';
+import { runCall, type Store } from '../request/tracing.js';
 import { errorIn, type ReadReply } from './replies.js';
 
 /** A Redis command without its key: the name, and the arguments that follow the key. */
@@ -29,6 +29,12 @@ export type WithKey = <Result>(
   isWrite: boolean,
 ) => Promise<Result>;
 
+/** The space or the atomic database that has a collection. */
+export interface CollectionHome {
+  readonly withKey: WithKey;
+  readonly store: Store;
+}
+
 /** What the handle of a collection runs its commands with. */
 export interface Commands {
   query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result>;
@@ -43,26 +49,27 @@ export class CollectionCommands implements Commands {
   readonly #name: Uint8Array;
   readonly #calledName: Key;
   readonly #withKey: WithKey;
+  readonly #space: Key | undefined;
 
-  /** `rootKey` is that of the atomic database which has the collection. */
-  constructor(calls: Calls, name: Key, rootKey?: WithKey) {
+  constructor(calls: Calls, name: Key, home?: CollectionHome) {
     this.#calls = calls;
-    this.#name = checkedPrefixBytes(rootKey === undefined ? calls.prefix.stored(name) : name);
+    this.#name = checkedPrefixBytes(home === undefined ? calls.prefix.stored(name) : name);
     this.#calledName = name;
-    this.#withKey = rootKey ?? ((send, options) => send(this.#name, options));
+    this.#withKey = home?.withKey ?? ((send, options) => send(this.#name, options));
+    this.#space = typeof home?.store === 'number' ? undefined : home?.store;
   }
 
   async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
     checkCollectionOptions(options);
     return this.#run(command, options, false, (key, words, limits) =>
-      this.#calls.prepared(queryRequest(key, [words], answerReader(read)), limits),
+      this.#calls.prepared(queryRequest(key, [words], answerReader(read), this.#isInSpace), limits),
     );
   }
 
   async execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
     checkCollectionOptions(options);
     return this.#run(command, options, true, (key, words, limits) =>
-      this.#calls.serial(executeOperation(key, [words]), limits, answerReader(read)),
+      this.#calls.serial(executeOperation(key, [words], this.#isInSpace), limits, answerReader(read)),
     );
   }
 
@@ -70,7 +77,13 @@ export class CollectionCommands implements Commands {
     checkCollectionOptions(options);
     const send = this.#calls.createSeriesSender(options);
     return (command, read) =>
-      this.#run(command, options, false, (key, words) => send(queryRequest(key, [words], answerReader(read))));
+      this.#run(command, options, false, (key, words) =>
+        send(queryRequest(key, [words], answerReader(read), this.#isInSpace)),
+      );
+  }
+
+  get #isInSpace(): boolean {
+    return this.#space !== undefined;
   }
 
   /** The call is named after its command. */
@@ -80,7 +93,7 @@ export class CollectionCommands implements Commands {
     isWrite: boolean,
     send: (key: Uint8Array, words: CommandWords, options: OperationOptions | undefined) => Promise<Answer<Result>>,
   ): Promise<Result> {
-    return runCall(command[0].toLowerCase(), this.#calledName, undefined, async () => {
+    return runCall(command[0].toLowerCase(), this.#calledName, this.#space, async () => {
       const words = this.#wordsOf(command);
       return resultOf(await this.#withKey((key, limits) => send(key, words, limits), options, isWrite));
     });

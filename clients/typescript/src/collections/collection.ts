@@ -12,12 +12,20 @@ export const SCAN_PAGE_ELEMENTS = 512;
 /** An async iterator over a collection, one page at a time. After an error, `next()` continues where it stopped. */
 export type CollectionScan<Item> = Scan<Item, number>;
 
-/** When a collection expires. Give either `ttlMs` or `expiresAt`. */
+/** When a collection or a space expires. Give either `ttlMs` or `expiresAt`. */
 export interface ExpireOptions extends OperationOptions {
   /** Milliseconds from now, 1 to 315,360,000,000 (10 years). */
   readonly ttlMs?: number;
-  /** A time in the past deletes the collection. */
+  /** A time in the past deletes it. */
   readonly expiresAt?: Date;
+}
+
+/** Takes the options of `expire` apart. Throws MemDbError unless they have one valid expiry. */
+export function checkedExpireOptions(options: ExpireOptions): { ms: number; isTtl: boolean; others: OperationOptions } {
+  const { ttlMs, expiresAtMs } = expiryOf(options);
+  if (ttlMs === 0 && expiresAtMs === 0) throw badArgument('expire takes { ttlMs } or { expiresAt }.');
+  const { ttlMs: _ttlMs, expiresAt: _expiresAt, ...others } = options;
+  return { ms: ttlMs || expiresAtMs, isTtl: ttlMs !== 0, others };
 }
 
 /**
@@ -56,10 +64,8 @@ export abstract class Collection<Element> {
    * @example await db.hash('session:9').expire({ ttlMs: 30 * 60_000 });
    */
   async expire(options: ExpireOptions): Promise<boolean> {
-    const { ttlMs, expiresAtMs } = expiryOf(options);
-    if (ttlMs === 0 && expiresAtMs === 0) throw badArgument('expire takes { ttlMs } or { expiresAt }.');
-    const { ttlMs: _ttlMs, expiresAt: _expiresAt, ...others } = options;
-    const command: Command = ttlMs === 0 ? ['pexpireat', `${expiresAtMs}`] : ['pexpire', `${ttlMs}`];
+    const { ms, isTtl, others } = checkedExpireOptions(options);
+    const command: Command = [isTtl ? 'pexpire' : 'pexpireat', `${ms}`];
     return this.commands.execute(command, readBoolean, others);
   }
 

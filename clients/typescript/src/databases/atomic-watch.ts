@@ -1,16 +1,11 @@
-import type { CollectionTypeName, WatchedVersion, WatchRequest, WireStamp } from '@memdb/protocol';
-import { decodeChangesReply, encodeChangesPoll, type MemDbError, Opcode } from '@memdb/protocol';
+import type { WatchRequest, WireStamp } from '@memdb/protocol';
+import { decodeChangesReply, encodeChangesPoll, Opcode } from '@memdb/protocol';
 import type { SendPoll, WatchSource } from '../calls/watch-source.js';
-import { checkedReply, readBytes, readNumber } from '../collections/replies.js';
 import type { OperationOptions } from '../options.js';
 import { FIRST_CURSOR, namesPage } from './names-page.js';
-import type { RootKey, Words } from './root-key.js';
+import type { RootKey } from './root-key.js';
+import { WatchedKeys } from './watched-keys.js';
 
-/** The most keys whose values one request reads. */
-const KEYS_PER_READ_MAX = 250;
-/** A reply of the watch ends at so many bytes of values. */
-const REPLY_BYTES: number = 4 * 1024 * 1024;
-const READS_OF_KEY = ['get', 'type', 'pexpiretime'] as const;
 const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 const NO_BYTES = new Uint8Array(0);
 
@@ -34,10 +29,11 @@ export class AtomicWatch {
   #progress: Progress = { cursor: undefined, unread: [], token: NO_BYTES, isListing: false, nowMs: 0 };
   /** The highest stamp since the last gap. An empty database loses its own when it is purged. */
   #stamp: WireStamp = NO_STAMP;
-  #keysPerRead = KEYS_PER_READ_MAX;
+  readonly #keys: WatchedKeys;
 
   constructor(root: RootKey) {
     this.#root = root;
+    this.#keys = new WatchedKeys(root);
   }
 
   readonly source: WatchSource = async (request, send, options) => {
@@ -45,7 +41,7 @@ export class AtomicWatch {
       this.#progress.unread.length === 0
         ? await this.#nextNames(request, send, options)
         : { ...this.#progress, isGap: false };
-    const read = await this.#readSome(progress.unread, options);
+    const read = await this.#keys.readSome(progress.unread, options);
     if (isGap) this.#stamp = NO_STAMP;
     const versions = read.map((version) => {
       if (version.stamp.counter >= this.#stamp.counter) this.#stamp = version.stamp;
@@ -87,37 +83,5 @@ export class AtomicWatch {
       isListing: page !== undefined,
       nowMs: changes.nowMs,
     };
-  }
-
-  /** Reads the first keys. A request whose reply would be too long is sent again with half of them. */
-  async #readSome(names: readonly Uint8Array[], options: OperationOptions): Promise<WatchedVersion[]> {
-    const versions: WatchedVersion[] = [];
-    for (let bytes = 0; versions.length < names.length && bytes < REPLY_BYTES; ) {
-      const part = names.slice(versions.length, versions.length + this.#keysPerRead);
-      try {
-        for (const version of await this.#read(part, options)) {
-          versions.push(version);
-          bytes += version.value?.length ?? 0;
-        }
-        if (bytes < REPLY_BYTES) this.#keysPerRead = Math.min(KEYS_PER_READ_MAX, 2 * this.#keysPerRead);
-      } catch (error) {
-        this.#keysPerRead = Math.ceil(part.length / 2);
-        if (part.length === 1 || !['batch-too-large', 'frame-too-large'].includes((error as MemDbError).code))
-          throw error;
-      }
-    }
-    return versions;
-  }
-
-  async #read(names: readonly Uint8Array[], options: OperationOptions): Promise<WatchedVersion[]> {
-    const commands = names.flatMap((name) => READS_OF_KEY.map((command): Words => [command, name]));
-    const { replies, stamp } = await this.#root.query(commands, options);
-    return names.map((key, index) => {
-      const [value, typeReply, expiry] = replies.slice(index * READS_OF_KEY.length, (index + 1) * READS_OF_KEY.length);
-      const type = (checkedReply(typeReply) as { readonly status: string }).status;
-      const version = { key, stamp, value: undefined, expiresAtMs: Math.max(0, readNumber(checkedReply(expiry))) };
-      if (type === 'string') return { ...version, value: readBytes(checkedReply(value)) };
-      return type === 'none' ? version : { ...version, collection: type as CollectionTypeName };
-    });
   }
 }

@@ -1,5 +1,5 @@
 /**
- * A database remembers at most 1,023 operations, and needs them for the retries after a node has died. So a client has no
+ * A space or a database remembers at most 1,023 operations, and needs them for the retries after a node has died. So a client has no
  * more than this many commits in flight there.
  */
 const COMMITS_IN_FLIGHT_MAX = 128;
@@ -15,7 +15,7 @@ export interface Turn {
 }
 
 /**
- * Orders the commits of one client in one database. Transactions that write the same keys take turns, since all but one
+ * Orders the commits of one client in one space or database. Transactions that write the same keys take turns, since all but one
  * would conflict, and the same one could win each time. That only saves work: the guard of a commit keeps it right.
  */
 export class CommitQueue {

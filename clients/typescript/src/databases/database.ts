@@ -2,8 +2,9 @@ import { DATABASES } from '@memdb/protocol';
 import { checkedOptions } from '../calls/arguments.js';
 import type { KeyWatch } from '../calls/key-watch.js';
 import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
-import type { EntriesOptions, OperationOptions, WatchOptions } from '../options.js';
+import type { EntriesOptions, Key, OperationOptions, QuorumGetOptions, WatchOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import type { QuorumGetResult } from '../request/quorum-result.js';
 import type { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import type { JsonValues } from './json-values.js';
@@ -13,20 +14,18 @@ import type { RangeOptions } from './ranges/range-options.js';
 import type { RangeRow, RangeScan } from './ranges/range-scan.js';
 import type { Transaction } from './transaction.js';
 
-/** The keys that Redis clients see after `SELECT`; get one with `db.database(number)`. */
-export interface Database extends KeyCalls {
-  /** The number with which the handle was made. */
-  readonly number: number;
+/** What spaces and databases have in common. */
+export interface Keyspace extends KeyCalls {
   /** The keys as typed values; see `Client.json`. */
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input>;
   /** Iterates over the keys with their values; see `Client.entries`. */
   entries(options?: EntriesOptions): EntryScan;
-  /** Iterates over the keys in order; see `Client.range`. In an atomic database each page is from one moment. */
+  /** Iterates over the keys in order; see `Client.range`. In a space or an atomic database each page is from one moment. */
   range(options?: RangeOptions): RangeScan<RangeRow>;
   rangeBytes(options?: RangeOptions): RangeScan<RangeRow<Uint8Array>>;
   /** Deletes the keys of a range; see `Client.deleteRange`. */
   deleteRange(options: DeleteRangeOptions): Promise<number>;
-  /** Iterates over the changes of this database's keys; see `Client.watch`. */
+  /** Iterates over the changes of the keys; see `Client.watch`. */
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
   watch(options?: WatchOptions): KeyWatch;
   /**
@@ -34,12 +33,20 @@ export interface Database extends KeyCalls {
    * `work` runs again, so it should have no other effects. If it throws, nothing is written. The databases below 16
    * refuse it (`docs/reference/transactions.md`).
    *
-   * @example await bank.transaction(async (tx) => tx.set('ada', `${Number(await tx.get('ada')) - 10}`));
+   * @example await acme.transaction(async (tx) => tx.set('ada', `${Number(await tx.get('ada')) - 10}`));
    */
   transaction<Result>(work: (tx: Transaction) => Result | Promise<Result>, options?: OperationOptions): Promise<Result>;
 }
 
-/** The methods of a database that return a promise. */
+/** The keys that Redis clients see after `SELECT`; get one with `db.database(number)`. */
+export interface Database extends Keyspace {
+  /** The number with which the handle was made. */
+  readonly number: number;
+  /** An atomic database refuses it, since its keys have no replicas of their own. */
+  quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult>;
+}
+
+/** The methods of spaces and databases that return a promise. */
 export const DATABASE_CALLS = [
   'get',
   'getBytes',
@@ -61,7 +68,7 @@ export const DATABASE_CALLS = [
 
 export function checkWatchOfKeys(options: WatchOptions): WatchOptions {
   if (checkedOptions(options).counters)
-    throw badArgument('counters belong to no database: use db.watch({ counters: true }).');
+    throw badArgument('counters belong to no database or space: use db.watch({ counters: true }).');
   return options;
 }
 

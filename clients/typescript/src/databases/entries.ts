@@ -6,8 +6,9 @@ import type { EntriesOptions } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
-import { runCall, withCall } from '../request/tracing.js';
+import { runCall, type Store, withCall } from '../request/tracing.js';
 import type { KeyCalls } from './key-calls.js';
+import { cursorNumberOf } from './ranges/range-cursor.js';
 
 /** A key and its value, as text. */
 export interface KeyEntry {
@@ -45,19 +46,19 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
 
   /** Throws MemDbError for a cursor of another listing. */
   constructor(
-    database: Pick<KeyCalls, 'getMany'> & { readonly number: number },
+    database: Pick<KeyCalls, 'getMany'> & { readonly store: Store },
     list: ListNames,
     options: EntriesOptions,
   ) {
     const { prefix: _, cursor, skipCollections = false, ...ofReads } = checkedOptions(options);
     if (typeof skipCollections !== 'boolean') throw badArgument('skipCollections is true or false.');
     this.#skipsCollections = skipCollections;
-    this.#seed = checkOf(prefixOf(options), database.number);
+    this.#seed = checkOf(prefixOf(options), cursorNumberOf(database.store));
     const start = this.#placeOf(cursor ?? '');
     this.#place = () => start;
     const first: Unread = { items: [], next: start };
     this.#scan = new Scan(first, (unread) =>
-      runCall('entries', options.prefix, database.number, async () => {
+      runCall('entries', options.prefix, database.store, async () => {
         const { items, next } = unread.items.length === 0 && unread.next ? await list(unread.next) : unread;
         const [part, rest] = [items.slice(0, this.#keysPerRead), items.slice(this.#keysPerRead)];
         const results = await database.getMany(

@@ -14,6 +14,7 @@ import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
+import type { Database } from './database.js';
 import type { StandardSchema, Updater } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
@@ -38,11 +39,14 @@ export interface JsonRow<Output> {
 /** See `Calls.whenReady`. */
 type WhenReady = Calls['whenReady'];
 
-/** The keys of a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
+type TypedKeys = Pick<Database, keyof KeyCalls | 'quorumGet'>;
+type Updates = Pick<SharedUpdates, 'run'>;
+
+/** The keys of a space or a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
-  readonly #keys: KeyCalls & { readonly number: number };
+  readonly #keys: TypedKeys;
   readonly #codec: JsonCodec<Output, Input>;
-  readonly #updates: SharedUpdates;
+  readonly #updates: Updates;
   readonly #ranges: RangeSource;
   readonly #whenReady: WhenReady;
 
@@ -52,14 +56,14 @@ export class JsonValues<Output, Input = Output> {
       'json.',
       ['get', 'getMany', 'set', 'setIfAbsent', 'delete', 'quorumGet', 'update'],
       (values) => ({
-        database: values.#keys.number,
+        store: values.#ranges.store,
       }),
     );
   }
 
   constructor(
-    keys: KeyCalls & { readonly number: number },
-    updates: SharedUpdates,
+    keys: TypedKeys,
+    updates: Updates,
     ranges: RangeSource,
     whenReady: WhenReady,
     schema: StandardSchema<Input, Output> | undefined,

@@ -9,14 +9,13 @@ import type {
   Key,
   KeysOptions,
   OperationOptions,
-  QuorumGetOptions,
   ReadOptions,
   SetOptions,
   Value,
   WriteOptions,
 } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
-import type { QuorumGetResult, Version } from '../request/quorum-result.js';
+import type { Version } from '../request/quorum-result.js';
 
 /** The result of `db.compareAndSet`. */
 export interface CompareAndSetResult {
@@ -35,7 +34,7 @@ export interface Comparison {
   readonly next?: Value | undefined;
 }
 
-/** The calls that a database has in common with the client, whose methods explain them. */
+/** The calls that spaces and databases have in common with the client, whose methods explain them. */
 export interface KeyCalls {
   get(key: Key, options?: ReadOptions): Promise<string | undefined>;
   getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined>;
@@ -49,10 +48,7 @@ export interface KeyCalls {
   deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]>;
   cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean>;
   compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult>;
-  /** An atomic database refuses it; use `transaction` there. */
   change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult>;
-  /** An atomic database refuses it, since its keys have no replicas of their own. */
-  quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult>;
   keys(options?: KeysOptions): AsyncIterableIterator<string, undefined>;
   keysBytes(options?: KeysOptions): AsyncIterableIterator<Uint8Array, undefined>;
   hash(key: Key): Hash;

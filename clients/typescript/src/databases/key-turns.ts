@@ -15,9 +15,8 @@ interface OpenTurns {
 }
 
 /**
- * Keeps the order of a client's calls in atomic databases. A connection keeps the order of requests, so a call needs a turn only while
- * one that cannot be sent at once, or takes several requests, is under way. Two handles may stand for one database before the client
- * knows it, so the keys of all databases share their turns.
+ * Keeps the order of a client's calls in a space, or in atomic databases. A connection keeps the order of requests, so a call needs a
+ * turn only while one that cannot be sent at once, or takes several requests, is under way.
  */
 export class KeyTurns {
   readonly #byKey: Map<string, OpenTurns> = new Map();

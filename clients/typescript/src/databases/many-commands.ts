@@ -11,7 +11,7 @@ const KEYS_PER_REQUEST = 1000;
 const SMALL_REQUEST_BYTES: number = FRAME_BYTES_FLOOR - 256;
 const REFUSALS_OF_SOME_KEYS: ReadonlySet<string> = new Set(['batch-too-large', 'frame-too-large', 'not-permitted']);
 
-/** The commands of a `getMany`, `setMany` or `deleteMany` in an atomic database, one for each key. */
+/** The commands of a `getMany`, `setMany` or `deleteMany` in a space or an atomic database, one for each key. */
 export interface ManyCommands<Result> {
   readonly commands: readonly Words[];
   readonly isWrite: boolean;

@@ -8,7 +8,6 @@ import {
   encodeScanRequest,
   MemDbError,
   Opcode,
-  PARTITIONED_DATABASES,
   viewOf,
 } from '@memdb/protocol';
 import { checkedBytes, checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
@@ -55,11 +54,14 @@ import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { partitionedRanges } from './ranges/range-sources.js';
 import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
+import type { Space } from './space.js';
+
+type MainStore = Pick<Database, keyof KeyCalls | 'quorumGet'> & { space(name: Key): Space };
 
 /** One of the databases 0 to 15. Its keys are those of the client, behind the prefix of the database. */
 export class PartitionedDatabase implements Database {
   readonly number: number;
-  readonly #client: KeyCalls;
+  readonly #client: MainStore;
   readonly #calls: Calls;
   readonly #prefix: Uint8Array;
   readonly #ports: ClientPorts;
@@ -67,10 +69,10 @@ export class PartitionedDatabase implements Database {
   readonly #ranges: RangeSource;
 
   static {
-    nameCalls(PartitionedDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ database: number }));
+    nameCalls(PartitionedDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ store: number }));
   }
 
-  constructor(number: number, client: KeyCalls, calls: Calls, ports: ClientPorts) {
+  constructor(number: number, client: MainStore, calls: Calls, ports: ClientPorts) {
     this.#ports = ports;
     this.#updates = new SharedUpdates({ calls, ports, keys: this, replace: this.#replace });
     this.number = number;
@@ -137,10 +139,18 @@ export class PartitionedDatabase implements Database {
     const deleteKeys = async (keys: Uint8Array[], given: WriteOptions) => {
       // A stored key may be the prefix alone, which no call can name.
       const named = keys.filter(({ length }) => length !== 0);
-      return (await resultsOf(this.deleteMany(named, given))).map(({ error }) => ({
-        value: error === undefined,
-        error,
-      }));
+      const mayHaveSpaces = this.number === 0 && this.#calls.can.spaces;
+      const { consistency: _, ...ofDrop } = given;
+      const drop = (key: Key) =>
+        this.#client
+          .space(key)
+          .drop(ofDrop)
+          .then((value) => ({ value, error: undefined }), failed);
+      return Promise.all(
+        (await resultsOf(this.deleteMany(named, given))).map(({ key, error }) =>
+          mayHaveSpaces && error?.code === 'wrong-type' ? drop(key) : { value: error === undefined, error },
+        ),
+      );
     };
     return deleteRange(this, deleteKeys, options);
   }
@@ -206,7 +216,7 @@ export class PartitionedDatabase implements Database {
       (await resultsOf(this.getMany(keys, given))).map((result) =>
         result.key.length === 0 ? { key: result.key, value: undefined, error: undefined } : result,
       );
-    return new EntryScan({ number: this.number, getMany }, list, options);
+    return new EntryScan({ store: this.number, getMany }, list, options);
   }
 
   range(options: RangeOptions = {}): RangeScan<RangeRow> {
@@ -236,7 +246,7 @@ export class PartitionedDatabase implements Database {
   async transaction(): Promise<never> {
     throw new MemDbError(
       'not-supported',
-      `Database ${this.number} has no transactions, since its keys lie all over the cluster. Use an atomic database, such as db.database(${PARTITIONED_DATABASES}), or cas for a single key.`,
+      `Database ${this.number} has no transactions, since its keys lie all over the cluster. Put the keys that change together into a space, such as db.space('tenant:acme'), or use cas for a single key.`,
     );
   }
 

@@ -6,6 +6,7 @@ import type { ClientPorts } from '../ports.js';
 import { pause } from '../request/retry.js';
 import { bytesOf } from '../request/text.js';
 import type { KeyCalls } from './key-calls.js';
+import { asPartOfCall } from './space-calls.js';
 import { pauseAfterConflicts, TURN_MS_MAX } from './transaction-call.js';
 import { Update, type UpdateRun, type UpdateWork } from './update.js';
 
@@ -52,7 +53,7 @@ const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The updates of one client in one database (docs/design/transactions-and-locks.md#updates). A **round** reads a key, runs the functions
+ * The updates of one client in one space or database (docs/design/transactions-and-locks.md#updates). A **round** reads a key, runs the functions
  * that wait for it one after the other, and stores the last result by one compare-and-set.
  *
  * Invariant: **a run counts only once the value that it got is known to have been the key's**.
@@ -207,7 +208,7 @@ export class SharedUpdates {
       1,
     );
     const signal = updates.length === 1 ? updates[0]?.signal : undefined;
-    return { timeoutMs: Math.ceil(most), ...(signal && { signal }) };
+    return asPartOfCall({ timeoutMs: Math.ceil(most), ...(signal && { signal }) });
   }
 }
 

@@ -8,6 +8,7 @@ import { inTime } from '../request/in-time.js';
 import { backoffMs, pause } from '../request/retry.js';
 import { runCallback } from '../request/tracing.js';
 import type { CommitQueue, Turn } from './commit-queue.js';
+import { asPartOfCall } from './space-calls.js';
 import type { TransactionRun } from './transaction.js';
 
 /** The pause after the first conflict, and the longest. */
@@ -15,7 +16,7 @@ const [PAUSE_FIRST_MS, PAUSE_MAX_MS] = [2, 128];
 /** A transaction that runs again keeps its turn for at most this long. Its function may be waiting for a later one. */
 export const TURN_MS_MAX = 250;
 
-export interface TransactionContext {
+interface TransactionContext {
   readonly calls: Calls;
   readonly commits: CommitQueue;
   readonly ports: ClientPorts;
@@ -70,7 +71,7 @@ export class TransactionCall {
 
   #options(leastMs: number): OperationOptions {
     const timeoutMs = Math.ceil(Math.max(leastMs, this.#leftMs));
-    return this.#signal === undefined ? { timeoutMs } : { timeoutMs, signal: this.#signal };
+    return asPartOfCall(this.#signal === undefined ? { timeoutMs } : { timeoutMs, signal: this.#signal });
   }
 
   /** What a run with a conflict returns or throws does not count. */

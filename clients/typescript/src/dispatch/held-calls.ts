@@ -23,9 +23,9 @@ export class HeldCalls {
   }
 
   /** Takes an operation that starts now, and returns whether it must wait. Only requests about data do. Hot path. */
-  takes({ number, lane, prepared }: Operation): boolean {
+  takes({ number, lane, prepared, innerKeys }: Operation): boolean {
     if (this.#open.size === 0 || lane !== undefined || prepared?.isLongPoll === true) return false;
-    if (prepared?.target.kind === 'any' || prepared?.target.kind === 'node') return false;
+    if (prepared?.target.kind === 'any' || prepared?.target.kind === 'node' || innerKeys?.isOfWatch) return false;
     this.#lastHolds.set(number, this.#last);
     return true;
   }

@@ -13,7 +13,11 @@ export function readVersionOf(
   end: number,
 ): ReadVersion {
   const isStamped =
-    opcode === Opcode.get || opcode === Opcode.contains || opcode === Opcode.query || opcode === Opcode.quorumGet;
+    opcode === Opcode.get ||
+    opcode === Opcode.contains ||
+    opcode === Opcode.query ||
+    opcode === Opcode.spaceQuery ||
+    opcode === Opcode.quorumGet;
   const at = opcode === Opcode.quorumGet ? start + QUORUM_STAMP_OFFSET : start;
   if (isStamped && at + STAMP_BYTES <= end) return { counter: stampCounter(view, at), node: stampNode(view, at) };
   return { counter: -1, node: keyHash(bytes, view, start, end - start, 0) };

@@ -264,3 +264,9 @@ const PERMANENT_ERROR_CODES: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>
 export function isPermanent(error: Error | undefined): error is MemDbError {
   return error instanceof MemDbError && PERMANENT_ERROR_CODES.has(error.code);
 }
+
+/** The error of a call whose turn has not come in its time. */
+export function behindError(timeoutMs: number, awaited: string): MemDbError {
+  const message = `The call waited ${timeoutMs} ms (timeoutMs) for ${awaited}. It had no effect.`;
+  return new MemDbError('timeout', message, { outcome: 'not-applied' });
+}

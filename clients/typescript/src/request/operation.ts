@@ -31,13 +31,15 @@ export type Lane = 'locks' | 'lock-watches';
 /** The option by which the client's own calls choose a lane. */
 export const LANE: unique symbol = Symbol('lane');
 
-/** The option by which a call in an atomic database names its keys there. Its order is kept for each of those. */
+/** The option by which a call in a space or an atomic database names its keys there. Its order is kept for each of those. */
 export const INNER_KEYS: unique symbol = Symbol('inner keys');
 
 export interface InnerKeys {
   readonly keys: () => readonly Key[];
   /** Whether it is the commit of a transaction, which has no order with other commits. */
   readonly commutes?: boolean;
+  /** Whether a watch reads them, which later calls may be waiting for. */
+  readonly isOfWatch?: boolean;
 }
 
 export interface LaneOption {

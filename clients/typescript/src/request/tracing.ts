@@ -11,9 +11,14 @@ export interface TracedCall {
   readonly key: Key | undefined;
   /** The number of the database's handle; undefined for other calls. */
   readonly database: number | undefined;
+  /** The name of the space; undefined for a call in none. */
+  readonly space: Key | undefined;
   result?: unknown;
   error?: unknown;
 }
+
+/** Where the keys of a call are: the number of a database, or the name of a space. */
+export type Store = number | Key;
 
 const CHANNEL = tracingChannel<unknown, TracedCall>('memdb:call');
 const { start, end, asyncStart, asyncEnd, error: failure } = CHANNEL;
@@ -39,13 +44,19 @@ export function isTraced(): boolean {
 export function runCall<Reply, Result = Reply>(
   call: string,
   key: Key | undefined,
-  database: number | undefined,
+  store: Store | undefined,
   begin: () => Promise<Reply>,
   resultOf?: (reply: Reply) => Result,
 ): Promise<Result> {
   if (isTraced()) {
-    const run = () => runCall(call, key, database, begin, resultOf);
-    return CHANNEL.tracePromise(() => withBeginning(true, run), { call, key, database }) as unknown as Promise<Result>;
+    const run = () => runCall(call, key, store, begin, resultOf);
+    const [database, space] = typeof store === 'number' ? [store, undefined] : [undefined, store];
+    return CHANNEL.tracePromise(() => withBeginning(true, run), {
+      call,
+      key,
+      database,
+      space,
+    }) as unknown as Promise<Result>;
   }
   const fail = (error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, call, key) : error);
   try {
@@ -80,7 +91,7 @@ export function withCall(error: MemDbError, call: string, key: Key | undefined):
 
 interface CallSubject {
   readonly key?: Key;
-  readonly database?: number;
+  readonly store?: Store;
 }
 
 type Method<Handle> = (this: Handle, ...args: unknown[]) => Promise<unknown>;
@@ -102,7 +113,7 @@ export function nameCalls<Handle>(
       const [first] = args;
       const subject = subjectOf?.(this);
       const key = subject?.key ?? (typeof first === 'string' || isBytes(first) ? first : undefined);
-      return runCall(call, key, subject?.database, () => method.apply(this, args));
+      return runCall(call, key, subject?.store, () => method.apply(this, args));
     };
     Object.defineProperty(prototype, name, { value, writable: true, configurable: true });
   }

@@ -39,7 +39,7 @@ export async function deleteRange(
     for await (const keys of stepsOf(database, ofListing)) {
       const outcomes = await deleteKeys(keys, ofWrites);
       count += outcomes.filter(({ value }) => value).length;
-      // Only a lock refuses a deletion as `wrong-type`, and it stays.
+      // Only a lock still answers `wrong-type`, and it stays.
       const errors = outcomes.flatMap(({ error }) => (error === undefined || error.code === 'wrong-type' ? [] : error));
       if (errors.length !== 0) throw errors.find(({ outcome }) => outcome === 'unknown') ?? errors[0];
     }

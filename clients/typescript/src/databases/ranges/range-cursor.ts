@@ -1,12 +1,18 @@
 import { Buffer } from 'node:buffer';
-import { ABOVE_ALL_NAMES, BOUND_BYTES_MAX, keyHash, textBytes, viewOf } from '@memdb/protocol';
+import { ABOVE_ALL_NAMES, BOUND_BYTES_MAX, DATABASES, keyHash, textBytes, viewOf } from '@memdb/protocol';
 import { badArgument } from '../../request/failures.js';
+import type { Store } from '../../request/tracing.js';
 import { type RangeOptions, type RangeTerms, rangeTermsOf } from './range-options.js';
 
 /** A cursor is a checksum and a position, without the `keyPrefix` (PROTOCOL.md, "Ranges"). At the start it has no position. */
 
 const CHECK_BYTES = 4;
 const POSITION_MARK = '\x01';
+
+/** The number that ties a cursor to its database. All spaces share one, since a space's name depends on the `keyPrefix`. */
+export function cursorNumberOf(store: Store): number {
+  return typeof store === 'number' ? store : DATABASES;
+}
 
 function firstPositionOf({ isReverse }: RangeTerms): string {
   return isReverse ? ABOVE_ALL_NAMES : '';

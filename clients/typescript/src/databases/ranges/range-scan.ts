@@ -13,8 +13,8 @@ import {
 import { stuckCursorError } from '../../calls/scan.js';
 import type { Key, OperationOptions } from '../../options.js';
 import { textOf } from '../../request/text.js';
-import { runCall, withCall } from '../../request/tracing.js';
-import { encodeCursor, positionOfCursor } from './range-cursor.js';
+import { runCall, type Store, withCall } from '../../request/tracing.js';
+import { cursorNumberOf, encodeCursor, positionOfCursor } from './range-cursor.js';
 import { type RangeOptions, type RangeTerms, rangeTermsOf } from './range-options.js';
 
 /** A key with its value, or a collection or a folder, which have none. */
@@ -39,9 +39,9 @@ export interface RangePage<Row> {
   readonly isBuilding: boolean;
 }
 
-/** Where the pages of a database's ranges come from. */
+/** Where the pages of ranges come from. */
 export interface RangeSource {
-  readonly number: number;
+  readonly store: Store;
   readonly keyPrefix: string;
   /** Returns a function for the pages of one range. */
   open(options: OperationOptions): (request: Omit<RangeRequest, 'database'>) => Promise<WireRangePage>;
@@ -71,7 +71,7 @@ const NO_ROWS: readonly WireRow[] = [];
 /** An async iterator over keys in order, returned by `range`. After an error, `next()` continues where it stopped. */
 export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
   readonly #terms: RangeTerms;
-  readonly #database: number;
+  readonly #store: Store;
   readonly #prefix: Key | undefined;
   readonly #ask: ReturnType<RangeSource['open']>;
   readonly #read: ReadRow<Row>;
@@ -88,12 +88,12 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
   /** Throws MemDbError for a bad option. */
   constructor(source: RangeSource, options: RangeOptions, read: ReadRow<Row>) {
     this.#terms = rangeTermsOf(options, source.keyPrefix);
-    this.#database = source.number;
+    this.#store = source.store;
     this.#prefix = options.prefix;
     this.#ask = source.open(this.#terms.ofPages);
     this.#read = read;
     this.#rowsLeft = this.#terms.limit;
-    this.#position = positionOfCursor(this.#terms, source.number);
+    this.#position = positionOfCursor(this.#terms, cursorNumberOf(source.store));
     this.#next = this.#position;
   }
 
@@ -105,7 +105,7 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
       last === undefined
         ? this.#position
         : positionAfter(byteText(last.name), last.kind === RowKind.folder, this.#terms.isReverse);
-    return encodeCursor(position, this.#terms, this.#database);
+    return encodeCursor(position, this.#terms, cursorNumberOf(this.#store));
   }
 
   /** Hot path. */
@@ -190,7 +190,7 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
     const { prefix, from, to, isReverse, wantsValues, delimiter } = this.#terms;
     const position = this.#next as string;
     const limit = Math.min(this.#rowsLeft, RANGE_ROWS_MAX);
-    const { rows, next, isBuilding } = await runCall('range', this.#prefix, this.#database, () =>
+    const { rows, next, isBuilding } = await runCall('range', this.#prefix, this.#store, () =>
       this.#ask({ prefix, from, to, position, isReverse, wantsValues, limit, delimiter }),
     );
     const advances = next === undefined || (next === position ? isBuilding : next < position === isReverse);

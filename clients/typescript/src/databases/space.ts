@@ -1,0 +1,151 @@
+import { byteText, CollectionType, SpaceCommand } from '@memdb/protocol';
+import { checkedKeyBytes, checkedOptions } from '../calls/arguments.js';
+import { checkOptions } from '../calls/call-options.js';
+import type { Calls } from '../calls/calls.js';
+import type { WatchSource } from '../calls/watch-source.js';
+import { checkedExpireOptions, type ExpireOptions } from '../collections/collection.js';
+import { arrayOf, checkedReply, readBoolean, readNumber } from '../collections/replies.js';
+import type { Key, OperationOptions } from '../options.js';
+import { badArgument } from '../request/failures.js';
+import { nameCalls } from '../request/tracing.js';
+import { AtomicKeys } from './atomic-keys.js';
+import type { ListNames } from './entries.js';
+import type { QueryNames } from './names-page.js';
+import { listOrderedNames } from './ordered-names.js';
+import type { RangeOptions } from './ranges/range-options.js';
+import { RangeScan } from './ranges/range-scan.js';
+import { partitionedRanges } from './ranges/range-sources.js';
+import { type AtomicContext, type CallWork, type Home, RootKey, type Words } from './root-key.js';
+import { asPartOfCall, type SpaceCalls } from './space-calls.js';
+import { SpaceWatch } from './space-watch.js';
+
+export interface SpaceSize {
+  readonly keys: number;
+  /** About what their names and values take. */
+  readonly bytes: number;
+}
+
+/** The options of `db.spaces`. */
+export type SpacesOptions = Omit<RangeOptions, 'delimiter' | 'values'>;
+
+/** No key has the empty name, so the calls on a whole space keep their order under it. */
+const WHOLE_SPACE = (): Key[] => [''];
+
+class SpaceHome implements Home {
+  readonly store: Key;
+  readonly #key: Uint8Array;
+  readonly #name: string;
+  readonly #spaces: SpaceCalls;
+
+  constructor(name: Key, calls: Calls, spaces: SpaceCalls) {
+    const key = checkedKeyBytes(calls.prefix.stored(name));
+    this.#key = typeof name === 'string' ? key : Uint8Array.from(key);
+    this.#name = byteText(key);
+    this.#spaces = spaces;
+    this.store = typeof name === 'string' ? name : Uint8Array.from(name);
+  }
+
+  storedKey(): Uint8Array {
+    return this.#key;
+  }
+
+  run<Result>(options: OperationOptions | undefined, work: CallWork<Result>, isDrop = false): Promise<Result> {
+    return this.#spaces.run(this.#name, isDrop, options, work);
+  }
+}
+
+/**
+ * Keys that change together; get one with `db.space(name)`. A space exists while it has a key, and an absent one is empty. Every call
+ * is linearizable. Calls fail with `wrong-type` if the name is that of another value (`docs/reference/spaces.md`).
+ */
+export class Space extends AtomicKeys {
+  /** The name with which the handle was made. */
+  readonly name: Key;
+  readonly #home: SpaceHome;
+  readonly #root: RootKey;
+
+  static {
+    nameCalls(Space.prototype, 'space.', ['size', 'expire', 'persist', 'expiresAt', 'drop'], ({ name }) => ({
+      key: name,
+      store: name,
+    }));
+  }
+
+  constructor(name: Key, context: AtomicContext, spaces: SpaceCalls) {
+    const home = new SpaceHome(name, context.calls, spaces);
+    const root = new RootKey(context, home);
+    super(root);
+    this.name = home.store;
+    this.#home = home;
+    this.#root = root;
+  }
+
+  /** Returns the number of keys, and their bytes. It takes the same time for any size. */
+  async size(options?: OperationOptions): Promise<SpaceSize> {
+    const [keys = 0, bytes = 0] = await this.#facts(options);
+    return { keys, bytes };
+  }
+
+  /**
+   * Sets when the whole space expires; later writes keep that time. Returns false if the space is absent, so await its first write.
+   *
+   * @example await db.space('trial:acme').expire({ ttlMs: 14 * 24 * 60 * 60_000 });
+   */
+  async expire(options: ExpireOptions): Promise<boolean> {
+    const { ms, isTtl, others } = checkedExpireOptions(options);
+    return this.#write([SpaceCommand.expire, isTtl ? 'px' : 'pxat', `${ms}`], others);
+  }
+
+  /** Removes the expiry of the whole space, and returns whether the space exists. */
+  persist(options?: OperationOptions): Promise<boolean> {
+    return this.#write([SpaceCommand.expire], options);
+  }
+
+  /** Returns when the whole space expires; undefined if it never does, or is absent. */
+  async expiresAt(options?: OperationOptions): Promise<Date | undefined> {
+    const [, , ms = 0] = await this.#facts(options);
+    return ms === 0 ? undefined : new Date(ms);
+  }
+
+  /**
+   * Deletes all keys in one step, and returns whether there were any. It first waits for this client's earlier calls on the space,
+   * transactions included, and the later ones wait for it. A later write creates the space anew.
+   */
+  async drop(options?: OperationOptions): Promise<boolean> {
+    checkOptions('this call', options);
+    return this.#home.run(options, (_, given) => this.#write([SpaceCommand.drop], asPartOfCall(given ?? {})), true);
+  }
+
+  protected listNames(query: QueryNames, prefix: Uint8Array): ListNames {
+    return listOrderedNames(query, prefix);
+  }
+
+  protected createWatchSource(): WatchSource {
+    return new SpaceWatch(this.#root, this.#home.storedKey()).source;
+  }
+
+  async #facts(options: OperationOptions | undefined): Promise<number[]> {
+    checkOptions('this call', options);
+    const { replies } = await this.#root.query([[SpaceCommand.size]], options, { keys: WHOLE_SPACE, isWrite: false });
+    return arrayOf(readNumber)(checkedReply(replies[0]));
+  }
+
+  async #write(command: Words, options: OperationOptions | undefined): Promise<boolean> {
+    checkOptions('this call', options);
+    const { replies } = await this.#root.execute([command], options, false, { keys: WHOLE_SPACE, isWrite: true });
+    return readBoolean(checkedReply(replies[0]));
+  }
+}
+
+/** The names of the spaces in a range of the main store. Throws MemDbError for a bad option. */
+export function listSpaces<Name>(
+  calls: Calls,
+  options: RangeOptions,
+  read: (name: Uint8Array) => Name,
+): RangeScan<Name> {
+  if (checkedOptions(options).delimiter !== undefined || options.values !== undefined)
+    throw badArgument('a listing of spaces has only names, and takes neither delimiter nor values. Use range.');
+  return new RangeScan(partitionedRanges(0, calls), { ...options, values: false }, (kind, name) =>
+    kind === CollectionType.space ? read(name) : undefined,
+  );
+}

@@ -1,0 +1,84 @@
+import type { KeyWatch, WatchEvent } from '@memdb/client';
+import { SimRandom } from '../harness/simulator/world/sim-random.js';
+import { all, staged } from './support/staged.js';
+
+async function take(watch: KeyWatch, count: number): Promise<string[]> {
+  const events: (WatchEvent | undefined)[] = [];
+  while (events.length < count) events.push((await watch.next()).value);
+  return events.map((event) => [event?.kind, event?.key, event?.value].join(' ').trim());
+}
+
+staged(
+  'a watch follows a space from before its first write, through a drop and its expiry',
+  { nodes: 3 },
+  async (t, stage) => {
+    const acme = stage.db.space('acme');
+    const watch = acme.watch();
+    t.deepEqual(await take(watch, 2), ['gap', 'synced']);
+    await Promise.all([stage.db.space('acme2').set('a', 'of another'), stage.db.set('acme3', 'no space')]);
+    await acme.transaction((tx) => [tx.set('a', '1'), tx.set('b', '1')]);
+    t.deepEqual(await take(watch, 2), ['put a 1', 'put b 1']);
+    await acme.drop();
+    await acme.set('a', '1');
+    t.deepEqual(await take(watch, 2), ['delete b', 'put a 1']);
+    await acme.drop();
+    t.deepEqual(await take(watch, 1), ['delete a']);
+    await stage.pause(120_000);
+    await acme.set('a', '2');
+    const { value: event } = await watch.next();
+    t.like(event, { kind: 'put', value: '2', stamp: (await acme.getVersion('a')).stamp });
+    await acme.expire({ ttlMs: 1000 });
+    t.deepEqual(await take(watch, 1), ['delete a']);
+    await acme.set('c', '3');
+    t.deepEqual(await take(acme.watch({ from: watch.token }), 3), ['gap', 'put c 3', 'synced']);
+    await t.throwsAsync(stage.db.space('acme3').watch().next(), { code: 'wrong-type' });
+  },
+);
+
+staged('a watch from now learns of the expiry of a key that it has never reported', {}, async (t, { db }) => {
+  await db.space('acme').set('kept', 'v');
+  await db.space('acme').set('brief', 'v', { ttlMs: 1000 });
+  t.deepEqual(await take(db.space('acme').watch({ from: 'now' }), 2), ['synced', 'delete brief']);
+});
+
+staged('an idle watch only polls, and a change reads only the changed values', { nodes: 3 }, async (t, stage) => {
+  const acme = stage.db.space('acme');
+  await acme.setMany(Array.from({ length: 1100 }, (_, at) => [`k${at}`, 'v']));
+  const watch = acme.watch();
+  t.is((await take(watch, 1102)).at(-1), 'synced');
+  const next = take(watch, 1);
+  await stage.pause(5000);
+  const before = stage.db.stats.operations;
+  await stage.pause(20_000);
+  t.true(stage.db.stats.operations - before <= 3);
+  await acme.set('k999', 'new');
+  t.deepEqual(await next, ['put k999 new']);
+  t.true(stage.db.stats.operations - before <= 11, `${stage.db.stats.operations - before} requests`);
+});
+
+staged('a copy that a watch keeps ends up equal, while nodes die and return', { nodes: 3 }, async (t, stage) => {
+  const random = new SimRandom(7);
+  const acme = stage.db.space('acme');
+  const watched = (await stage.restricted({ read: ['acme'] })).space('acme');
+  const copy = new Map<string, string>();
+  let gaps = 0;
+  const following = (async (): Promise<void> => {
+    for await (const { kind, key, value } of watched.watch()) {
+      if (kind === 'gap') gaps++;
+      if (kind === 'put') copy.set(key, value);
+      if (kind === 'delete') copy.delete(key);
+      if (key === 'last') break;
+    }
+  })();
+  for (let step = 0; step < 150; step++) {
+    const [key, node] = [`k${random.below(6)}`, `n${1 + Math.floor(step / 50)}`];
+    if (step % 50 === 10) stage.cluster.crash(node);
+    if (step % 50 === 30) stage.cluster.start([node]);
+    if (random.chance(0.05)) await acme.drop();
+    else await (random.chance(0.3) ? acme.delete(key) : acme.set(key, `${step}`));
+    await stage.pause(random.below(300));
+  }
+  await acme.set('last', 'v');
+  await following;
+  t.deepEqual([[...copy].sort(), gaps], [(await all(acme.entries())).map(({ key, value }) => [key, value]), 1]);
+});
