@@ -22,12 +22,14 @@ import { queues } from './rows/queues.js';
 import { ranges } from './rows/ranges.js';
 import { scale } from './rows/scale.js';
 import { sizing } from './rows/sizing.js';
+import { spaces } from './rows/spaces.js';
 import { workloads } from './rows/workloads.js';
 import { zones } from './rows/zones.js';
 
 export const PARTS: Readonly<Record<string, Part>> = {
   calls,
   ranges,
+  spaces,
   workloads,
   scale,
   overload,
@@ -64,9 +66,9 @@ ${NAMES.map(usageOf).join('\n')}
 
   --rounds N       rounds of each side (5)
   --seconds S      length of a round (1)
-  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination 10; ranges 5; one node 3; scale until each process has had its calls), and the outage of machines (30)
+  --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination and spaces 10; ranges 5; one node 3; scale until each process has had its calls), and the outage of machines (30)
   --minutes N      length of the steady load of queues, and of each load of alarms (10)
-  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing and scale at rest (1000000)
+  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing, and scale and spaces at rest (1000000)
   --memory MIB     memory of a machine in sizing and machines (4096)
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs

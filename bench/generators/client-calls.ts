@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import type { Space } from '@memdb/client';
 import type { ClientLibrary, Structures } from './client-libraries.js';
+import { transferOf } from './coordination-libraries.js';
 import { valueText } from './key-space.js';
 
 /** A load of a client library. Both functions take the index of a key, and reject after a wrong answer. */
@@ -24,6 +26,25 @@ function ofStructures(call: (structures: Structures, key: string) => Promise<unk
     assert.ok(structures, 'this library has only values');
     return repeated((key) => call(structures, keys[key]));
   };
+}
+
+const PAGE: readonly [string, string][] = Array.from({ length: 10 }, (_, at) => [`order:${at}`, VALUE]);
+
+/** Each key is the name of a space. */
+function ofSpaces(store: (space: Space) => Promise<unknown>, call: (space: Space) => Promise<unknown>): CallsOf {
+  return (db, keys) => {
+    const spaceOf = (key: number): Space => db.space?.(keys[key]) ?? assert.fail('this library has no spaces');
+    return { store: (key) => store(spaceOf(key)), call: (key) => call(spaceOf(key)) };
+  };
+}
+
+function transferIn(space: Space): Promise<void> {
+  return space.transaction(transferOf('checking', 'savings'));
+}
+
+async function readPage(space: Space): Promise<void> {
+  const page = await space.range({ prefix: 'order:', reverse: true, limit: PAGE.length }).nextPage();
+  assert.ok(page?.rows.length === PAGE.length && page.rows[0].value === VALUE, 'a page lacks rows');
 }
 
 /** The loads that etcd does not run. */
@@ -64,6 +85,8 @@ export const CLIENT_CALLS: Readonly<Record<string, CallsOf>> = {
     });
   },
   ...STRUCTURE_CALLS,
+  'space-transaction': ofSpaces(transferIn, transferIn),
+  'space-page': ofSpaces((space) => space.setMany(PAGE), readPage),
   'hot-update': (db, [key]) => {
     const stock = db.json?.<{ sold: number }>();
     assert.ok(stock, 'this library has no update');

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import type { Space } from '@memdb/client';
 import type { ChainableCommander, Redis } from 'ioredis';
 import { transferOf } from './coordination-libraries.js';
 import { RELEASE_SCRIPT } from './load.js';
@@ -14,6 +15,9 @@ export interface ClientLibrary {
   readonly structures?: Structures;
   /** Only MemDB's client has typed values. */
   json?<Value>(): { update(key: string, change: (value?: Value) => Value): Promise<Value> };
+  /** And spaces. */
+  space?(name: string): Space;
+  close?(): unknown;
 }
 
 /** What MemDB's client and Redis offer beyond values. */
@@ -85,6 +89,7 @@ async function openValkey(url: string): Promise<ClientLibrary> {
   return {
     set: (key, value) => write('set', key, value),
     get: (key) => redis.get(key),
+    close: () => [redis, ...idle].map((connection) => connection.disconnect()),
     quorumGet: async (key) => ({ value: await redis.get(key) }),
     cas: async (key, expected, value) =>
       (await write('set', key, value, ...(expected === undefined ? ['NX'] : ['IFEQ', expected]))) === 'OK',

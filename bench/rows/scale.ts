@@ -35,7 +35,7 @@ const KEYS_OF_GENERATOR = 100_000_000;
 const GENERATORS_OF_LOAD = 100;
 
 /** A fleet with a generator for each of its targets. */
-interface Loaded extends Fleet {
+export interface Loaded extends Fleet {
   readonly generators: readonly GeneratorHandle[];
 }
 
@@ -150,7 +150,7 @@ async function warmUp({ options }: Context, sides: readonly Loaded[], depths: re
 }
 
 /** Runs all generators at once. The rate of the result is the sum of theirs, and its busiest server counts with all its processes. */
-async function closedLoops({ generators, servers }: Loaded, depth: number, seconds: number): Promise<RunResult> {
+export async function closedLoops({ generators, servers }: Loaded, depth: number, seconds: number): Promise<RunResult> {
   const before = servers.map(cpuNanoseconds);
   const runs = await Promise.all(
     generators.map((one) => one.measure({ kind: 'closed', depth, seconds, serverPids: [] })),
@@ -162,7 +162,7 @@ async function closedLoops({ generators, servers }: Loaded, depth: number, secon
   return { ...all, seconds: all.operations / rate, serverCpuNs, busiestCpuNs: Math.max(...used) };
 }
 
-async function runRound(side: Loaded, depth: number, seconds: number, cores: string): Promise<Round> {
+export async function runRound(side: Loaded, depth: number, seconds: number, cores: string): Promise<Round> {
   await closedLoops(side, depth, LEAD_SECONDS);
   const totals = () =>
     Promise.all([side.total('memdb_log_sync_seconds_count'), side.total('memdb_proposer_moves_total')]);
