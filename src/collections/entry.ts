@@ -1,6 +1,6 @@
 import { CollectionType } from '@memdb/protocol';
 import { earlierExpiry, type FieldTimes } from '../model/field-times.js';
-import { latin1Of } from '../model/page.js';
+import { type CollectionSummary, latin1Of } from '../model/page.js';
 import type { ByteWriter } from './byte-writer.js';
 import { countedBytesOf } from './collection.js';
 import { Hash } from './hash.js';
@@ -58,6 +58,11 @@ export class Entry {
       countedBytesOf(type, tree.top),
       expiresAtMs,
     );
+  }
+
+  /** A collection whose elements no command may use. */
+  static ofSummary({ type, bytes }: CollectionSummary, expiresAtMs: number): Entry {
+    return new Entry(type, '', undefined, bytes, expiresAtMs);
   }
 
   static absent(): Entry {

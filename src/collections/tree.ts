@@ -180,8 +180,8 @@ export class Tree {
   }
 
   /** Like `each`, but reads no values. */
-  eachKey(from: number, to: number, visit: (key: string) => unknown): void {
-    this.#visitSubtreeRange(this.top, 0, from, to, visit, false);
+  eachKey(from: number, to: number, visit: (key: string) => unknown, isReversed = false): void {
+    this.#visitSubtreeRange(this.top, 0, from, to, visit, isReversed);
   }
 
   #visitSubtreeRange(

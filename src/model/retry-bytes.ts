@@ -13,6 +13,8 @@ const FORGETTABLE_BYTES_MIN = 512;
 /** The second byte of each mark that may follow the summary of a root (docs/design/log-format.md#collections). */
 const Mark = { buckets: 0xfd, fieldTimes: 0xfe, journal: 0xff } as const;
 const MARK_BYTES = 6;
+/** So many numbers follow the top node of a space. */
+const SPACE_NUMBERS = 4;
 
 /** The bytes that a round would free of the Paxos state in the record at `offset`; 0 if they are few. Hot path. */
 export function forgettableBytes(view: DataView, offset: number): number {
@@ -97,6 +99,8 @@ class RootWalk {
       this.#skipText();
     } else if (this.#skipsMark(Mark.journal)) this.#skipNumbers(this.#number() + 6);
     else this.#skipNode();
+    if (start <= end && view.getUint8(start - COLLECTION_SUMMARY_BYTES) === CollectionType.space)
+      this.#skipNumbers(SPACE_NUMBERS);
     return this.#number();
   }
 

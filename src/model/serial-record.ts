@@ -1,4 +1,5 @@
 import {
+  CollectionType,
   SERIAL_FIXED_BYTES,
   SerialContent,
   serialContent,
@@ -121,4 +122,10 @@ export function collectionRootOffset(view: DataView, offset: number): number {
 export function collectionBytes(view: DataView, offset: number): number {
   const root = collectionRootOffset(view, offset);
   return root === 0 ? 0 : readSummary(view, contentsOffset(view, root)).bytes;
+}
+
+/** Whether the Paxos state in the record at `offset` has a space as its value. Hot path. */
+export function holdsSpace(view: DataView, offset: number): boolean {
+  const root = collectionRootOffset(view, offset);
+  return root !== 0 && view.getUint8(contentsOffset(view, root)) === CollectionType.space;
 }

@@ -12,7 +12,7 @@ import {
   STAMP_BYTES,
   stampNode,
 } from '@memdb/protocol';
-import { isRead } from '../model/operation-table.js';
+import { hasCommands, isRead } from '../model/operation-table.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from './replies.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 
@@ -59,7 +59,7 @@ export function relayReply(
     replies.error(target, opcode, correlation, isRepeated ? withOutcome(error, 'unknown') : error);
   else {
     if (code !== undefined) replies.noteError(target, errorCodeName(code));
-    else if (opcode === Opcode.query || opcode === Opcode.execute)
+    else if (hasCommands(opcode))
       replies.noteCommandErrors(target, bytes, view, body + COMMANDS_REPLY_FIXED_BYTES, end);
     const at = replies.begin(target, opcode, flags, correlation, end - body);
     copyBytes(target.out.bytes, target.out.view, at, bytes, view, body, end - body);

@@ -31,6 +31,7 @@ import {
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../requests/serial-errors.js';
+import { KEY_HOLDS_NO_SPACE, KEY_HOLDS_SPACE, SPACE_FULL } from '../requests/space-errors.js';
 import {
   DATABASE_FULL,
   ERROR_BY_STORE_ADMISSION_RESULT,
@@ -45,6 +46,9 @@ const ERROR_BY_RESULT_KIND = {
   'too-long': VALUE_TOO_LONG,
   'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
   'wrong-type': WRONG_TYPE,
+  'holds-space': KEY_HOLDS_SPACE,
+  'no-space': KEY_HOLDS_NO_SPACE,
+  'space-full': SPACE_FULL,
   locked: refusal('wrong-type', KEY_HOLDS_LOCK),
   'database-full': DATABASE_FULL,
   'too-many-keys': MAX_ENTRIES_REACHED,
@@ -122,10 +126,10 @@ function writeCommandsReply(
   replies: Replies,
   longReplies: LongReplies,
   target: ReplyTarget,
-  { opcode, correlation, result, valueBytesMax }: SerialOperation,
+  { task, opcode, correlation, result, valueBytesMax }: SerialOperation,
 ): void {
   const isApplied = result.kind === 'applied';
-  const saturation = opcode === Opcode.query ? target.saturation : undefined;
+  const saturation = task === 'query' ? target.saturation : undefined;
   if (target.closed) target.inflight--;
   else if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
   else if (result.value.length > partBytesFor(valueBytesMax)) {

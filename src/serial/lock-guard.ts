@@ -10,8 +10,10 @@ export interface LockGuardContext {
 }
 
 /** Whether an operation adds, renews or removes tickets of a lock. Hot path. */
-export function editsLock({ task, change: { value } }: SerialOperation): boolean {
-  return task === 'execute' && isLockEdit(value.bytes, value.view, value.start, value.start + value.length);
+export function editsLock({ task, isInSpace, change: { value } }: SerialOperation): boolean {
+  return (
+    task === 'execute' && !isInSpace && isLockEdit(value.bytes, value.view, value.start, value.start + value.length)
+  );
 }
 
 /** Whether an `execute` is a single `GET`, with which the Java client reads a lock. */

@@ -23,6 +23,7 @@ import {
 } from '@memdb/protocol';
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
 import { Condition, Effect, Expiry, isSafeU64, Returns } from '../model/change.js';
+import { hasCommands, isForSpace } from '../model/operation-table.js';
 import { Span } from '../model/span.js';
 import type { Request } from '../requests/request.js';
 import type { SerialOperation, SerialOperationKind } from './operation.js';
@@ -49,8 +50,7 @@ export function readOperation(
 ): void {
   const { opcode } = request;
   const isCas = opcode === Opcode.cas;
-  const isCommands = opcode === Opcode.query || opcode === Opcode.execute;
-  const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change || isCommands;
+  const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change || hasCommands(opcode);
   let at = readKeyAndOperationId(operation, request, bytes, view, start, end);
   const options = bytes[start + 1];
   const hasPromise =
@@ -85,6 +85,7 @@ function readKeyAndOperationId(
   const isRead = opcode === Opcode.get || opcode === Opcode.contains;
   const task = isRead ? 'read' : operationKindOfOpcode(opcode);
   operation.reset(task, (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter);
+  operation.isInSpace = isForSpace(opcode);
   if ((options & RequestOption.repeated) !== 0) operation.onTriedElsewhere();
   at += operation.key.point(bytes, view, at, view.getUint16(start + 2, true)).length;
   const hasId = (options & RequestOption.operation) !== 0;
@@ -112,8 +113,8 @@ function readKeyAndOperationId(
 
 /** Hot path. */
 function operationKindOfOpcode(opcode: number): SerialOperationKind {
-  if (opcode === Opcode.query) return 'query';
-  if (opcode === Opcode.execute) return 'execute';
+  if (opcode === Opcode.query || opcode === Opcode.spaceQuery) return 'query';
+  if (opcode === Opcode.execute || opcode === Opcode.spaceExecute) return 'execute';
   return opcode === Opcode.resolve ? 'resolve' : 'change';
 }
 
@@ -136,7 +137,7 @@ function readExpectedAndNewValue(
     change.read(bytes, view, at, end);
     return !deletes;
   }
-  if (opcode === Opcode.query || opcode === Opcode.execute) {
+  if (hasCommands(opcode)) {
     change.value.point(bytes, view, at, end - at);
     return !deletes && (options & EXPIRY_OPTION_BITS) === 0;
   }

@@ -63,6 +63,8 @@ export class SerialOperation {
   readonly key: Span = new Span();
   hash = 0;
   readonly change: Change = new Change();
+  /** Whether the commands of a `query` or `execute` are for the space at its key. */
+  isInSpace = false;
   /** Size limit in bytes for the value that results from this operation. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
   amount = 0n;
@@ -137,6 +139,7 @@ export class SerialOperation {
   reset(task: SerialOperationKind, namespace: number): this {
     this.task = task;
     this.namespace = namespace;
+    this.isInSpace = false;
     this.change.compared.length = 0;
     this.change.value.length = 0;
     this.max = undefined;
@@ -273,6 +276,7 @@ export class SerialOperation {
     this.task = other.task;
     this.namespace = other.namespace;
     this.hash = other.hash;
+    this.isInSpace = other.isInSpace;
     this.valueBytesMax = other.valueBytesMax;
     this.amount = other.amount;
     this.max = other.max;

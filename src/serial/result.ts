@@ -8,7 +8,8 @@ import { Span } from '../model/span.js';
  * - `applied`: it wrote a version, or read one.
  * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `window-passed`, `wrong-type`: it was evaluated, and had no effect.
  * - `locked`: it would have replaced or deleted a held lock.
- * - `too-many-keys`, `memory-full`, `database-full`: what its commands wrote exceeds a limit, and was discarded.
+ * - `holds-space`: it would have replaced or deleted a space. `no-space`: it is for a space, and the key has another value.
+ * - `too-many-keys`, `memory-full`, `database-full`, `space-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
@@ -26,6 +27,9 @@ export type ResultKind =
   | 'window-passed'
   | 'wrong-type'
   | 'locked'
+  | 'holds-space'
+  | 'no-space'
+  | 'space-full'
   | 'too-many-keys'
   | 'database-full'
   | 'memory-full'

@@ -4,12 +4,12 @@ import {
   FRAME_HEADER_BYTES,
   frameOpcode,
   maxFrameBytes,
-  Opcode,
   TERMS_BYTES_MAX,
   termsBytes,
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
 import { beginsWithLongCommands } from '../model/long-commands.js';
+import { hasCommands } from '../model/operation-table.js';
 import { SEGMENT_OVERHEAD_BYTES } from '../storage/log/segment-sizes.js';
 import type { RequestLimits } from './refusals.js';
 
@@ -41,8 +41,7 @@ export function isFrameTooLarge(
   const { keyBytesMax, valueBytesMax } = limits();
   const bodyEnd = end - termsBytes(view, start);
   if (bodyEnd - start <= maxFrameBytes(keyBytesMax, valueBytesMax)) return false;
-  const opcode = frameOpcode(view, start);
-  if (opcode !== Opcode.execute && opcode !== Opcode.query) return true;
+  if (!hasCommands(frameOpcode(view, start))) return true;
   const { value } = decodeSerialRequest(bytes, view, start + FRAME_HEADER_BYTES, bodyEnd, false, true);
   return value === undefined || !beginsWithLongCommands(value);
 }

@@ -15,6 +15,8 @@ export interface CommandsScreen {
    * proposer, and that is valid until the next call.
    */
   admit(rights: Rights, key: Span, commands: Span): string | undefined;
+  /** The same for the commands in a space to whose key the sender has the right. */
+  admitInSpace(rights: Rights, commands: Span): string | undefined;
 }
 
 /** All that a key of role `viewer` may ask a node. No reply has a stored key or value. */
@@ -73,9 +75,14 @@ export function refusalOfName(
 /** Hot path. */
 export function refusalOfSerialOperation(
   rights: Rights,
-  { task, namespace, key, change }: SerialOperation,
+  { task, namespace, key, change, isInSpace }: SerialOperation,
   screen: CommandsScreen,
 ): ReplyError | undefined {
+  if (isInSpace) {
+    const { bytes, start, length } = key;
+    const missing = rights.missingKey(task === 'query' ? 'read' : 'write', bytes, start, length);
+    return notPermitted(missing ?? screen.admitInSpace(rights, change.value));
+  }
   if (task === 'query' || task === 'execute') return notPermitted(screen.admit(rights, key, change.value));
   if (task === 'resolve' && namespace === Namespace.key && rights.prefixes('write').length !== 0) {
     // Whoever writes some keys of an atomic database has operations on its root key to ask about.

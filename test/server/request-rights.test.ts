@@ -121,6 +121,9 @@ const ROWS: readonly Row[] = [
   ['execute', 'write key', (key) => serial(key, { value: commands('hset shop:k f v') })],
   ['execute', 'write key', (key) => serial(key, { value: commands('hlen shop:k', 'del shop:k') })],
   ['execute', 'write key', (key) => serial(key, { value: commands('memdb.pop LEFT 1  0 shop:k') })],
+  // The right to a space is that to its key, whatever the names inside.
+  ['spaceQuery', 'read key', (key) => serial(key, { id: undefined, value: commands('get other:k', 'dbsize') })],
+  ['spaceExecute', 'write key', (key) => serial(key, { value: commands('set other:k v', 'memdb.drop') })],
   ['getMany', 'read key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],
   ['counterGet', 'read counter', (name) => encodeCounterGet(Consistency.quorum, name)],
   ['serialRead', 'read counter', (key) => encodeSerialRead({ namespace: Namespace.counter, key })],

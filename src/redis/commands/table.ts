@@ -11,6 +11,7 @@ import { FIELD_EXPIRY_COMMANDS } from './hashes/field-expiry.js';
 import { HASH_COMMANDS } from './hashes/hashes.js';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/hyperloglogs.js';
 import { ALL_KEYS_COMMANDS } from './keys/all-keys.js';
+import { CHANGE } from './keys/change.js';
 import { commitCommands } from './keys/commit.js';
 import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
@@ -18,6 +19,7 @@ import { KEY_COMMANDS } from './keys/keys.js';
 import { OBJECT_COMMAND } from './keys/object.js';
 import { RANGE } from './keys/range.js';
 import { RENAME_COMMANDS } from './keys/rename.js';
+import { SPACE_COMMANDS } from './keys/space.js';
 import { LIST_COMMANDS } from './lists/lists.js';
 import { describeCommands } from './server/command-info.js';
 import { CONNECTION_COMMANDS } from './server/connection-commands.js';
@@ -57,6 +59,8 @@ const ROWS: readonly Command[] = [
   ...RENAME_COMMANDS,
   ...ALL_KEYS_COMMANDS,
   RANGE,
+  CHANGE,
+  ...SPACE_COMMANDS,
   ...commitCommands(findSentCommand),
   ...Object.values(COMMANDS_OF_TYPES).flat(),
   ...SCRIPT_COMMANDS,

@@ -63,18 +63,38 @@ export class CommandScreen implements CommandsScreen {
     return undefined;
   }
 
-  #missingForOtherCommand(rights: CommandRights, { name, args }: SentCommand, isAtomic: boolean): string | undefined {
+  /** The sender has the right to the space's key, and so to all names inside. Hot path. */
+  admitInSpace(granted: Rights, encoded: Span): string | undefined {
+    let isCheckedAtProposer = false;
+    for (const sent of decodeCommands(encoded)) {
+      const { name } = sent;
+      const lacking = name === LONG || name === ADOPT ? this.#missingToStore(granted, sent) : undefined;
+      if (lacking !== undefined) return lacking;
+      isCheckedAtProposer ||= name === ROOT || findSentCommand(name)?.script !== undefined;
+    }
+    if (isCheckedAtProposer) this.#prependRights(granted, encoded);
+    return undefined;
+  }
+
+  /** What `memdb.long` and `memdb.adopt` need beyond the right to their key. */
+  #missingToStore(granted: Rights, { name, args }: SentCommand): string | undefined {
+    if (name === LONG) return granted.missingAll('write', undefined, 'an element above limits.max_value');
+    const [, root = '', , , , seal = ''] = args;
+    if (this.#seals.isSealed(textBytes(root), textBytes(seal))) return undefined;
+    return granted.missingAll('write', undefined, 'memdb.adopt without the seal of memdb.root');
+  }
+
+  #missingForOtherCommand(rights: CommandRights, sent: SentCommand, isAtomic: boolean): string | undefined {
+    const { name, args } = sent;
     if (name === UNCHANGED && isAtomic)
       return rights.missingKeys(
         'read',
         args.filter((_word, at) => at % 2 === 0),
       );
-    if (name === LONG) return rights.granted.missingAll('write', undefined, 'an element above limits.max_value');
+    if (name === LONG) return this.#missingToStore(rights.granted, sent);
     if (name === CLAIM) return rights.missingKeys('write', [args[0] ?? '']);
     if (name !== ADOPT) return undefined;
-    const [key = '', root = '', , , , seal = ''] = args;
-    if (this.#seals.isSealed(textBytes(root), textBytes(seal))) return rights.missingKeys('write', [key]);
-    return rights.granted.missingAll('write', undefined, 'memdb.adopt without the seal of memdb.root');
+    return this.#missingToStore(rights.granted, sent) ?? rights.missingKeys('write', [args[0] ?? '']);
   }
 
   #prependRights(rights: Rights, encoded: Span): void {

@@ -75,6 +75,10 @@ export class Claims {
     const isToken = Number.isInteger(token) && token > 0 && token <= CLAIM_TOKEN_MAX;
     if (!operation.isWrite || !isToken || !['take', 'keep', 'free', 'delete'].includes(verb))
       return answer(operation, false, '-ERR syntax error');
+    if (draft.holdsSpace) {
+      operation.result.kind = 'holds-space';
+      return 'done';
+    }
     if (verb === 'take' && !draft.hasValue) return answer(operation, false, `:${Math.floor(this.#turn.wallMs)}`);
     if (verb !== 'take' && held !== token) return answer(operation, false, ':0');
     if (verb === 'delete') draft.setString(undefined, 0);
@@ -103,10 +107,11 @@ export function tokenOf({ head, remembered }: CollectionDraft): number {
 }
 
 /** Hot path. */
-export function isClaimCommand({ change, key }: SerialOperation): boolean {
+export function isClaimCommand({ change, key, isInSpace }: SerialOperation): boolean {
   const { bytes, view, start, length } = change.value;
   const name = start + NAME_OFFSET;
   return (
+    !isInSpace &&
     length > NAME_OFFSET + CLAIM.length &&
     view.getUint32(name - 4, true) === CLAIM.length &&
     latin1Of(bytes, name, name + CLAIM.length) === CLAIM &&

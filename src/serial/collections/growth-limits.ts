@@ -1,4 +1,4 @@
-import { databaseAt } from '@memdb/protocol';
+import { databaseAt, SPACE_BYTES_MAX } from '@memdb/protocol';
 import type { ApplicationLimits } from '../../applications/application-limits.js';
 import { decodeRoot, NO_FACTS } from '../../collections/collection.js';
 import type { LongOutcome, StoredContent, WriteRefusal, Writer } from '../../collections/executor.js';
@@ -150,9 +150,15 @@ export class GrowthLimits {
     if (outcome.kind !== 'done' || outcome.next?.value === undefined) return undefined;
     const size = sizeOf(outcome.next);
     const bytes = size.bytes - sizeOf(before).bytes;
+    if (operation.isInSpace && isSpaceFull(bytes, size.bytes)) return 'space-full';
     if (!this.isWithinApplication(operation, bytes)) return 'database-full';
     return this.refusalOf(bytes, before.value === undefined, outcome, database, size);
   }
+}
+
+/** Whether a write is refused that has grown a space by `grownBytes`, and has left it with `bytes`. Hot path. */
+export function isSpaceFull(grownBytes: number, bytes: number): boolean {
+  return grownBytes > 0 && bytes > SPACE_BYTES_MAX;
 }
 
 function sizeOf({ value = '', isRoot }: StoredContent): Size {
@@ -160,5 +166,5 @@ function sizeOf({ value = '', isRoot }: StoredContent): Size {
   // The pages of a tree have not been stored yet, so its keys are not counted.
   const { keys: count, isRestoring } =
     collection !== undefined && collection.top === undefined ? collection.facts : NO_FACTS;
-  return { bytes: collection?.bytes ?? value.length, count, isRestoring };
+  return { bytes: collection?.space?.bytes ?? collection?.bytes ?? value.length, count, isRestoring };
 }

@@ -20,6 +20,7 @@ import {
   collectionRootOffset,
   deletedOrExpiredAtMs,
   hasPlainValue,
+  holdsSpace,
   NEVER_EXPIRES,
 } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
@@ -149,7 +150,8 @@ export class ApplicationBytes {
     const goneMs = deletedOrExpiredAtMs(kind, view, offset);
     if (goneMs === 0) tally.deleted.add(partition, bytes);
     else if (hasPlainValue(kind, view, offset)) tally.plainKeys.add(partition, delta);
-    else if (kind === RecordKind.serial && database === 0) tally.serialKeys.add(partition, delta);
+    else if (kind === RecordKind.serial && database === 0 && !holdsSpace(view, offset))
+      tally.serialKeys.add(partition, delta);
     else if (kind >= RecordKind.counterEntry && goneMs !== NEVER_EXPIRES) tally.expiringCounters.add(partition, bytes);
   }
 

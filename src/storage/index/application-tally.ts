@@ -28,7 +28,7 @@ export class ApplicationTally extends PartitionSum {
   readonly deleted: PartitionSum;
   readonly expiringCounters: PartitionSum;
   readonly forgettable: PartitionSum;
-  /** How many keys of its main store have a value. */
+  /** How many keys of its main store have a value, other than a space. */
   readonly plainKeys: PartitionSum;
   readonly serialKeys: PartitionSum;
   /** Grows with each change of a figure. */

@@ -1,6 +1,6 @@
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { RecordKind } from '../../model/record.js';
-import { hasPlainValue, recordHasValue } from '../../model/serial-record.js';
+import { hasPlainValue, holdsSpace, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import { looksLikeLock } from './changed-locks.js';
@@ -30,7 +30,7 @@ export class EvictionCandidates {
   get keys(): number {
     const { keys, serialKeys, serialTombstones, serialPlainValues, census, applications } = this.#directory;
     const exempt = this.includesSerial
-      ? census.atomicDatabases + census.hiddenKeys
+      ? census.atomicDatabases + census.spaces + census.hiddenKeys
       : serialKeys - serialTombstones - serialPlainValues;
     return keys - exempt - applications.sparedKeys(this.includesSerial);
   }
@@ -101,9 +101,12 @@ export class EvictionCandidates {
   }
 }
 
-/** Whether a serial key's record has a value, other than the root of an atomic database or a hidden key. */
+/** Whether a serial key's record has a value, other than a space, the root of an atomic database or a hidden key. */
 function isEvictable(view: DataView, offset: number): boolean {
   return (
-    recordHasValue(view, offset) && !isAtomicDatabase(databaseOfRecord(view, offset)) && !holdsHiddenKey(view, offset)
+    recordHasValue(view, offset) &&
+    !isAtomicDatabase(databaseOfRecord(view, offset)) &&
+    !holdsHiddenKey(view, offset) &&
+    !holdsSpace(view, offset)
   );
 }

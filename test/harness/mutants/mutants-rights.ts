@@ -5,8 +5,8 @@ const PLANTED: readonly Mutant[] = [
     name: 'rights-stay-behind',
     why: "A script goes to its proposer without its sender's rights.",
     file: 'dist/src/redis/proposer/command-screen.js',
-    find: 'this.#prependRights(granted, encoded);',
-    replace: ';',
+    find: 'const words = this.#rightsCommands.get(rights)',
+    replace: 'return; const words = this.#rightsCommands.get(rights)',
   },
   {
     name: 'script-names-its-key',
@@ -19,7 +19,7 @@ const PLANTED: readonly Mutant[] = [
     name: 'refused-script-keeps-its-writes',
     why: 'What a script has written before a refusal is committed.',
     file: 'dist/src/redis/commands/core/key-space.js',
-    find: 'this.rights !== undefined && isRefusal(reply)',
+    find: 'this.senderRights !== undefined && isRefusal(reply)',
     replace: 'false',
   },
 ];

@@ -1,6 +1,15 @@
-import { byteText, keyPrefixOf, MemDbError, ownerOfDatabase, textBytes, type WireApplication } from '@memdb/protocol';
+import {
+  byteText,
+  keyPrefixOf,
+  MemDbError,
+  ownerOfDatabase,
+  SpaceCommand,
+  textBytes,
+  type WireApplication,
+} from '@memdb/protocol';
 import type { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { STRING_TYPE } from '../../../collections/entry.js';
+import { Space } from '../../../collections/space.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../../model/database-prefix.js';
 import { FLUSH } from '../../../model/key-events.js';
 import { ReplyList } from '../collections/reply-list.js';
@@ -158,15 +167,24 @@ async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: Com
     // Deleting its root would abort each WATCH of an absent key in the selected atomic database.
     const isOwnRoot = isAtomicDatabase(context.selected) && key === byteText(databaseKeyPrefix(context.selected));
     const reply = isOwnRoot ? plainReply(await executeOne(context.database, '', ['flushdb'], true)) : undefined;
-    if (reply === undefined || reply instanceof RedisError) await database.delete(key).catch(unlessLock);
+    if (reply === undefined || reply instanceof RedisError) await deleteAnyKey(database, key);
   };
   const applications = name === 'FLUSHALL' || context.selected === 0 ? await context.applications() : [];
   for await (const keys of database.pages('')) await window.map(outsideApplications(keys, applications), remove);
   return OK;
 }
 
-/** A held lock refuses its deletion, and stays. */
-function unlessLock(error: unknown): void {
+/** A space refuses its deletion, and is dropped. A held lock refuses both, and stays. */
+async function deleteAnyKey(database: Database, key: string): Promise<void> {
+  try {
+    await database.delete(key);
+  } catch (error) {
+    unlessWrongType(error);
+    await executeOne(database, key, [SpaceCommand.drop], true).catch(unlessWrongType);
+  }
+}
+
+function unlessWrongType(error: unknown): void {
   if (!(error instanceof MemDbError && error.code === 'wrong-type')) throw error;
 }
 
@@ -214,6 +232,8 @@ function count(keys: KeySpace): number {
 }
 
 function scan(keys: KeySpace, args: Arguments): Reply {
+  if (keys.atomic instanceof Space)
+    throw new RedisError('ERR a space has no SCAN; list its keys with a range, or with KEYS');
   const { cursor, pattern, count, type } = parseScanRequest(args);
   const { names, next } = atomicOf(keys).scan(Math.min(cursor, 2 ** 52), Math.min(count, SCAN_COUNT_MAX));
   const isReadable = readableOf(keys);

@@ -89,6 +89,15 @@ export function parsePositiveExpiryMs(argument: string, form: ExpiryFormat, nowM
   return parseExpiryMsFrom(1, argument, form, nowMs, command);
 }
 
+/** Parses `px MS` or `pxat MS` of an internal command into Unix milliseconds, and no words into 0. Throws RedisError. */
+export function parseExpiryWords(words: Arguments, nowMs: number, command: string): number {
+  if (words.length === 0) return 0;
+  const form = EXPIRY_FORMAT_BY_OPTION.get(optionOf(words[0]));
+  return form === undefined || words.length !== 2
+    ? syntaxError()
+    : parsePositiveExpiryMs(words[1], form, nowMs, command);
+}
+
 /** Like `parseExpiryMs`, but the argument must be at least `least`. The result is not 0, which means never. */
 export function parseExpiryMsFrom(
   least: number,

@@ -38,6 +38,7 @@ import {
   stampNode,
   withLifetime,
 } from '@memdb/protocol';
+import { hasCommands } from '../../../../src/model/operation-table.js';
 import type { Random } from '../../../../src/ports/random.js';
 import type { Address, Connection, Transport } from '../../../../src/ports/transport.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
@@ -294,7 +295,7 @@ function readReply(bytes: Uint8Array, view: DataView, start: number, end: number
     const change = decodeChangeReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...change.stamp, change };
   }
-  if (opcode === Opcode.query || opcode === Opcode.execute) {
+  if (hasCommands(opcode)) {
     const commands = decodeCommandsReply(bytes, view, body, end);
     return { ...BLANK_REPLY, counter: stampCounter(view, body), node: stampNode(view, body), commands };
   }

@@ -1,0 +1,46 @@
+import { CollectionType, SpaceCommand } from '@memdb/protocol';
+import { Space } from '../../../collections/space.js';
+import type { Arguments } from '../core/arguments.js';
+import { type Command, commandsOf, NO_KEYS } from '../core/command.js';
+import type { KeySpace } from '../core/key-space.js';
+import { RedisError, type Reply } from '../core/reply.js';
+import { parseExpiryWords } from './expiry.js';
+
+/** The commands on a space as a whole (PROTOCOL.md, "Spaces"). */
+
+const { read, write } = commandsOf('internal');
+
+function spaceOf({ atomic }: KeySpace): Space {
+  if (atomic instanceof Space) return atomic;
+  throw new RedisError('ERR this command works only in a space');
+}
+
+function size(keys: KeySpace): Reply {
+  const space = spaceOf(keys);
+  const count = space.size;
+  return count === 0 ? [0, 0, 0] : [count, space.bytes, space.expiresAtMs];
+}
+
+function expire(keys: KeySpace, words: Arguments): Reply {
+  const space = spaceOf(keys);
+  const expiresAtMs = parseExpiryWords(words, keys.nowMs, SpaceCommand.expire);
+  if (space.size === 0) return 0;
+  if (expiresAtMs !== 0 && expiresAtMs <= keys.nowMs) space.clear();
+  else space.expire(expiresAtMs);
+  return 1;
+}
+
+/** A flush sends it to the space's key as to any other. */
+function drop(keys: KeySpace): Reply {
+  if (keys.atomic === undefined) return Number(keys.typeOf('') === CollectionType.space && keys.delete(''));
+  const space = spaceOf(keys);
+  const hadKeys = space.size !== 0;
+  space.clear();
+  return Number(hadKeys);
+}
+
+export const SPACE_COMMANDS: readonly Command[] = [
+  read(SpaceCommand.size, 1, size, { keys: NO_KEYS }),
+  write(SpaceCommand.expire, -1, expire, { keys: NO_KEYS }),
+  write(SpaceCommand.drop, 1, drop, { keys: NO_KEYS }),
+];
