@@ -99,8 +99,8 @@ export class MissingPageFetcher {
   fetchedBytes = 0;
   /** The hashes of the keys whose pulls wait until it is known whether an outdated copy can make room. */
   readonly awaitingRoom: Set<number> = new Set();
-  /** Those whose pulls wait because a second copy would pass the node's reserve of memory. */
-  readonly beyondReserve: Set<number> = new Set();
+  /** Those whose pulls wait because a second copy does not fit, each with the bytes that were too few for it. */
+  readonly lackingRoom: Map<number, number> = new Map();
   readonly #options: MissingPageFetcherOptions;
   /** The keys whose missing pages are being fetched, by key hash. */
   readonly #pulls: Map<number, KeyPagePull> = new Map();
@@ -176,7 +176,7 @@ export class MissingPageFetcher {
    */
   #mustWait(hash: number): boolean {
     const { sets, store, turn, reachable } = this.#options;
-    if (store.delaysReplication || this.awaitingRoom.has(hash) || this.beyondReserve.has(hash)) return true;
+    if (store.delaysReplication || this.awaitingRoom.has(hash) || this.lackingRoom.has(hash)) return true;
     const set = sets.ofHash(hash);
     if (set.coordinates || store.isShortOfMemory || this.pace?.allows(turn.nowMs) !== false) return false;
     const alive = set.members.reduce((mask, member, at) => (reachable(member) ? mask | (1 << at) : mask), 0);

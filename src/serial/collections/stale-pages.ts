@@ -18,11 +18,10 @@ import { nameHash } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Store } from '../../storage/store.js';
 import { decodePageList, encodePageList, PRESENT } from './page-messages.js';
+import type { MissingPageFetcher } from './page-pulls.js';
 
 /** Pages that wait for their roots are no concern below this share of the memory. */
 const WAITING_SHARE_MIN: number = 1 / 64;
-/** A second copy may pass `storage.max_memory` by this share of it, and by as much as the limit itself, up to these bytes. */
-const [RESERVE_SHARE, RESERVE_BYTES_MAX] = [1 / 10, 256 * 2 ** 20];
 const PAGES_PER_QUESTION = 8192;
 const PAUSE_MS = 200;
 const TERMS: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: 2000 };
@@ -32,7 +31,7 @@ export interface StalePagesOptions {
   readonly sets: ReplicaSets;
   readonly store: Store;
   readonly telemetry: Telemetry;
-  readonly pulls: { readonly awaitingRoom: Set<number>; readonly beyondReserve: Set<number> };
+  readonly pulls: Pick<MissingPageFetcher, 'awaitingRoom' | 'lackingRoom' | 'isPulling'>;
   readonly links: readonly (PeerLink | undefined)[];
   /** Whether this node runs a round of the key, which may need pages that no other node has yet. */
   readonly isProposing: (hash: number) => boolean;
@@ -58,7 +57,7 @@ export class StalePages {
   tick(nowMs: number): void {
     const { store, pulls, isProposing } = this.#options;
     const max = store.bounds.memoryBytesMax;
-    this.#holdPullsBeyondReserve(max);
+    this.#holdPullsWithoutRoom(max);
     // A review holds up replication, which needs its turn between two of them.
     if (store.pages.underReview.size !== 0) this.#nextMs = nowMs + PAUSE_MS;
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
@@ -79,21 +78,44 @@ export class StalePages {
     }
   }
 
-  /** Such a pull goes on when the outdated copy has been dropped, or the limit is raised. */
-  #holdPullsBeyondReserve(max: number): void {
-    const { store, pulls, telemetry } = this.#options;
-    const { beyondReserve } = pulls;
-    if (max === 0 || store.liveBytes <= (1 + RESERVE_SHARE) * max + Math.min(max, RESERVE_BYTES_MAX)) {
-      if (beyondReserve.size !== 0) beyondReserve.clear();
-      return;
+  /** Gives up a second copy that does not fit beside one that must stay, so that the node has room for its other keys. */
+  #holdPullsWithoutRoom(max: number): void {
+    const { store, pulls, telemetry, isProposing } = this.#options;
+    const { lackingRoom } = pulls;
+    const roomBytes = max === 0 ? Number.POSITIVE_INFINITY : max - store.liveBytes;
+    if (roomBytes < 0 && store.pages.hasPins && !store.pages.hasUnfreedPages) {
+      for (const { hash, bytes } of store.pages.awaitingRoots) {
+        const isNew = bytes >= WAITING_SHARE_MIN * max && pulls.isPulling(hash) && !lackingRoom.has(hash);
+        if (!isNew || !this.#mustKeepCopy(hash)) continue;
+        lackingRoom.set(hash, bytes);
+        const message =
+          'this node has no room to fetch the current copy of a database or collection beside its own: start the other replicas, or raise storage.max_memory and reload';
+        telemetry.log('error', 'catch-up-lacks-room', { message });
+        // The other pulls may end in the room that this one leaves.
+        break;
+      }
     }
-    for (const { hash, bytes } of store.pages.awaitingRoots) {
-      if (bytes < WAITING_SHARE_MIN * max || beyondReserve.has(hash)) continue;
-      beyondReserve.add(hash);
-      const message =
-        'this node has no room to fetch the current copy of a database or collection beside its own: start the other replicas, or raise storage.max_memory and reload';
-      telemetry.log('error', 'catch-up-lacks-room', { message });
+    if (lackingRoom.size === 0) return;
+    for (const [hash, bytes] of lackingRoom) {
+      if (roomBytes > bytes + WAITING_SHARE_MIN * max || !pulls.isPulling(hash) || !this.#mustKeepCopy(hash))
+        lackingRoom.delete(hash);
+      else if (!isProposing(hash)) store.pages.unpinAll(hash);
     }
+  }
+
+  /** Whether this node has a copy of the key, and `#dropOutdatedRoot` cannot succeed. */
+  #mustKeepCopy(hash: number): boolean {
+    const { self, sets, links } = this.#options;
+    const { members, majority, nextMask } = sets.ofHash(hash);
+    const connected = members.filter((member) => member !== self && links[member]?.isUp === true);
+    return (nextMask !== 0 || connected.length < majority) && this.#largeKeyOf(hash) !== undefined;
+  }
+
+  #largeKeyOf(hash: number): Uint8Array | undefined {
+    const { census, hashSeed } = this.#options.store;
+    return [...census.largeCollections.keys()]
+      .map(textBytes)
+      .find((key) => nameHash(Namespace.key, key, hashSeed) === hash);
   }
 
   /**
@@ -103,8 +125,7 @@ export class StalePages {
    */
   #dropOutdatedRoot(hash: number, done: () => void): void {
     const { self, store, sets, telemetry, isProposing } = this.#options;
-    const keys = [...store.census.largeCollections.keys()].map(textBytes);
-    const key = keys.find((one) => nameHash(Namespace.key, one, store.hashSeed) === hash);
+    const key = this.#largeKeyOf(hash);
     if (key === undefined) {
       done();
       return;

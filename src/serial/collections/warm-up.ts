@@ -68,7 +68,8 @@ export class WarmUp {
       for (const [hash, { names, member }] of this.#roots)
         if (!pulls.isPulling(hash)) pulls.ensurePagesOfState(hash, { hasRoot: true, value: names }, member);
     }
-    if (this.#phase === 'pulling' && ![...this.#roots.keys()].some((hash) => pulls.isPulling(hash))) this.#endPass();
+    const isAwaited = (hash: number): boolean => pulls.isPulling(hash) && !pulls.lackingRoom.has(hash);
+    if (this.#phase === 'pulling' && ![...this.#roots.keys()].some(isAwaited)) this.#endPass();
   }
 
   #endPass(): void {
@@ -77,7 +78,10 @@ export class WarmUp {
     const isWhole = this.#isAnswered && roots.every(({ names }) => store.pages.hasAllPagesOfRoot(names));
     const bytesMax = roots.reduce((sum, { bytes }) => sum + COPIES_MAX * bytes, REST_BYTES_MAX);
     const isHopeless =
-      ++this.#passes === PASSES_MAX || pulls.fetchedBytes - this.#bytesAtStart > bytesMax || store.isDiskFull;
+      ++this.#passes === PASSES_MAX ||
+      pulls.fetchedBytes - this.#bytesAtStart > bytesMax ||
+      store.isDiskFull ||
+      pulls.lackingRoom.size !== 0;
     this.isDone = isHopeless || (isWhole && pulls.fetchedBytes - this.#bytesAtPass <= REST_BYTES_MAX);
     this.#phase = 'idle';
   }

@@ -294,6 +294,12 @@ export class Pages {
       if (pinned.areLeftOver && pinned.sweeps >= ROOT_LATE_AFTER_SWEEPS) this.#unpinPages(hash, pinned, 0);
   }
 
+  /** Releases the pages that wait for a key's root, as their timeout would. */
+  unpinAll(hash: number): void {
+    const pinned = this.#pinned.get(hash);
+    if (pinned !== undefined) this.#unpinPages(hash, pinned, 0);
+  }
+
   /** Up to `most` pinned pages of a key, from the one at `from` on; undefined if there is none. */
   pinsFrom(hash: number, from: number, most: number): PinBatch | undefined {
     const words = this.#pinned.get(hash)?.names;

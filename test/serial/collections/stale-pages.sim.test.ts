@@ -1,4 +1,5 @@
 import { databaseKeyPrefix, Namespace, viewOf } from '@memdb/protocol';
+import type { ExecutionContext } from 'ava';
 import { rootKeyOf } from '../../../src/model/root-keys.js';
 import { acceptedCounterOf } from '../../../src/serial/collections/large-roots.js';
 import type { Store } from '../../../src/storage/store.js';
@@ -8,6 +9,7 @@ import { promote } from '../../harness/simulator/actors/disasters.js';
 
 const MEMORY_BYTES = 6 * 2 ** 20;
 const KEYS = 380;
+const FETCHED_AT_ONCE_BYTES = 1.1 * 2 ** 20;
 const OPTIONS = { nodes: 3, memoryBytesMax: MEMORY_BYTES, hasUsualFuel: true };
 const PATIENT = { timeoutMs: 20_000 };
 const textOf = (version: number): string => `${version}`.repeat(10_000);
@@ -55,25 +57,44 @@ staged('it keeps its copy while no majority is known to have a newer one', OPTIO
   t.true(await hasAllValues(stage));
 });
 
+/** Starts n3 while n2 is down, with room for its own copy and half of what it lacks. Returns its store once it has given up. */
+async function returnWithoutRoom(t: ExecutionContext, stage: BackupStage): Promise<Store> {
+  const { cluster } = stage;
+  await leaveBehind(stage);
+  cluster.crash('n2', { powerLoss: false });
+  cluster.start(['n3']);
+  while (cluster.node('n3').store === undefined) await stage.pause(10);
+  const store = cluster.node('n3').store as Store;
+  const max = Math.round(1.25 * store.liveBytes);
+  store.bounds.memoryBytesMax = max;
+  let peak = 0;
+  for (let step = 0; step < 2000; step++, await stage.pause(10)) peak = Math.max(peak, store.liveBytes);
+  t.true(peak < max + FETCHED_AT_ONCE_BYTES && store.liveBytes < 0.85 * max, `${peak}, ${store.liveBytes} of ${max}`);
+  t.true(metricOf(stage, 'log_written_bytes_total') < max / 2, 'it does not try again and again');
+  const key = databaseKeyPrefix(16);
+  t.true(acceptedCounterOf(store, key) < acceptedCounterOf(cluster.node('n1').store as Store, key));
+  return store;
+}
+
 staged(
-  'without that majority it stops fetching at the end of its reserve, until it gets room',
+  'without that majority it gives up at its limit, and serves other keys until it gets room',
   OPTIONS,
   async (t, stage) => {
-    await leaveBehind(stage);
-    stage.cluster.crash('n2', { powerLoss: false });
-    stage.cluster.start(['n3']);
-    while (stage.cluster.node('n3').store === undefined) await stage.pause(10);
-    const store = stage.cluster.node('n3').store as Store;
-    const oneCopyBytes = store.liveBytes;
-    store.bounds.memoryBytesMax = Math.round(oneCopyBytes / 2);
-    await stage.pause(20_000);
-    t.true(store.liveBytes < 1.4 * oneCopyBytes, `${store.liveBytes} of ${oneCopyBytes}`);
-    const key = databaseKeyPrefix(16);
-    t.true(acceptedCounterOf(store, key) < acceptedCounterOf(stage.cluster.node('n1').store as Store, key));
-    store.bounds.memoryBytesMax = MEMORY_BYTES;
+    const store = await returnWithoutRoom(t, stage);
+    stage.cluster.awaitReady(['n3']);
+    await stage.db.database(17).set('other', textOf(3), PATIENT);
+    store.bounds.memoryBytesMax = 2 * MEMORY_BYTES;
     t.true(await hasAllValues(stage));
   },
 );
+
+staged('a replica that has given up catches up when the third one returns', OPTIONS, async (t, stage) => {
+  await returnWithoutRoom(t, stage);
+  stage.cluster.start(['n2']);
+  await stage.pause(20_000);
+  stage.cluster.crash('n1', { powerLoss: false });
+  t.true(await hasAllValues(stage));
+});
 
 staged('a replica that has dropped its copy is promoted only with --accept-empty', OPTIONS, async (t, stage) => {
   const { cluster, ports } = stage;

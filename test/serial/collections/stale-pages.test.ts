@@ -22,7 +22,7 @@ test('a slow review of pages that frees nothing is followed by a pause', (t) => 
       },
     },
     telemetry: { counter: () => ({ value: 0 }) },
-    pulls: { awaitingRoom: new Set(), beyondReserve: new Set() },
+    pulls: { awaitingRoom: new Set(), lackingRoom: new Map() },
     isProposing: () => false,
   } as never);
   const beginsMs: number[] = [];
