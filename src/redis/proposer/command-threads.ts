@@ -1,5 +1,7 @@
 import { ownCopy } from '@memdb/protocol';
+import type { KeyAnswer } from '../../collections/buckets/key-lender.js';
 import type { LongCall, LongOutcome } from '../../collections/executor.js';
+import { REPLY_BYTES_MAX } from '../../model/limits.js';
 import { sourceIn } from '../../model/script-sources.js';
 import { Span } from '../../model/span.js';
 import type { Random } from '../../ports/random.js';
@@ -38,12 +40,18 @@ const REUSED_THREAD_BYTES_MAX: number = 16 * 1024 * 1024;
 /** So is one that keeps this many bytes of what it has fetched. */
 const KEPT_BYTES_MAX: number = 64 * 1024 * 1024;
 const PAGE_BYTES_PER_ANSWER: number = 128 * 1024;
+/** A job that has read no more than this never gives way. */
+const SMALL_JOB_BYTES_MAX: number = 1024 * 1024;
 
 interface Job {
   readonly call: LongCall;
   readonly done: (outcome: LongOutcome) => void;
   worker: Worker | undefined;
   movedBytes: number;
+  /** What it has read in this run. Its thread takes several times as much memory. */
+  readBytes: number;
+  /** Whether it has been stopped for the sake of the large job, and must become that in order to run again. */
+  hasGivenWay: boolean;
   hasScript: boolean;
 }
 
@@ -62,6 +70,8 @@ export class CommandThreads {
   readonly #workers: Set<Worker> = new Set();
   readonly #waiting: Set<Job> = new Set();
   readonly #started: Counter;
+  /** The one job that goes on although all jobs together have read more than the node can afford. */
+  #large: Job | undefined;
 
   constructor(options: CommandThreadsOptions) {
     this.#options = options;
@@ -73,7 +83,15 @@ export class CommandThreads {
 
   /** Returns the function that cancels the call. */
   run(call: LongCall, done: (outcome: LongOutcome) => void): () => void {
-    const job: Job = { call, done, worker: undefined, movedBytes: call.commands.length, hasScript: false };
+    const job: Job = {
+      call,
+      done,
+      worker: undefined,
+      movedBytes: call.commands.length,
+      readBytes: 0,
+      hasGivenWay: false,
+      hasScript: false,
+    };
     this.#started.value++;
     this.#waiting.add(job);
     this.#startWaitingJobs();
@@ -96,13 +114,32 @@ export class CommandThreads {
   }
 
   #startWaitingJobs(): void {
+    if (this.#large?.worker === undefined) this.#large = undefined;
     for (const job of this.#waiting) {
       const busy = [...this.#workers].flatMap((worker) => worker.job ?? []);
       const ofDatabase = busy.filter(({ call }) => call.facts.database === job.call.facts.database);
       if (ofDatabase.length >= (busy.length < THREADS_MAX ? THREADS_OF_DATABASE_MAX : 1)) continue;
+      if (job.hasGivenWay && !this.#becomesLarge(job)) continue;
       this.#waiting.delete(job);
       this.#start(job);
     }
+  }
+
+  #becomesLarge(job: Job): boolean {
+    this.#large ??= job;
+    return this.#large === job;
+  }
+
+  /** Counts what a job reads, and returns whether it may have that. Otherwise it ends as if its keys were outdated. */
+  #mayRead(job: Job, bytes: number): boolean {
+    const { replyBytesMax = REPLY_BYTES_MAX } = job.call.facts;
+    job.readBytes += bytes;
+    if (job.hasGivenWay) return job === this.#large;
+    if (job.readBytes <= SMALL_JOB_BYTES_MAX) return true;
+    const allBytes = [...this.#workers].reduce((sum, worker) => sum + (worker.job?.readBytes ?? 0), 0);
+    if (allBytes <= replyBytesMax / 2 || this.#becomesLarge(job)) return true;
+    job.hasGivenWay = true;
+    return false;
   }
 
   #start(job: Job): void {
@@ -147,18 +184,19 @@ export class CommandThreads {
     switch (query.kind) {
       case 'pages': {
         const bodies: (string | null)[] = [];
-        for (let bytes = 0; bodies.length < query.names.length && bytes < PAGE_BYTES_PER_ANSWER; ) {
+        let bytes = 0;
+        while (bodies.length < query.names.length && bytes < PAGE_BYTES_PER_ANSWER) {
           const body = store?.pages.read(query.names[bodies.length]) ?? null;
           bodies.push(body);
           bytes += body?.length ?? 0;
-          worker.pageBytes += body?.length ?? 0;
         }
-        return bodies;
+        worker.pageBytes += bytes;
+        return this.#mayRead(job, bytes) ? bodies : [];
       }
       case 'keys': {
         const answer = store?.answer(query.question);
         if (answer instanceof Uint8Array) job.movedBytes += answer.length;
-        return answer;
+        return this.#mayRead(job, bytesOfAnswer(answer)) ? answer : undefined;
       }
       case 'names':
         return store?.names.reserve(query.count);
@@ -185,6 +223,12 @@ export class CommandThreads {
 
   #onResult(worker: Worker, result: LongResult): void {
     const job = worker.job as Job;
+    if (job.hasGivenWay && job !== this.#large) {
+      this.#waiting.add(Object.assign(job, { readBytes: 0, hasScript: false }));
+      job.worker = worker.job = undefined;
+      this.#end(worker);
+      return;
+    }
     worker.job = undefined;
     job.worker = undefined;
     if (result.kind === 'done')
@@ -224,6 +268,11 @@ export class CommandThreads {
     this.#workers.delete(worker);
     this.#startWaitingJobs();
   }
+}
+
+function bytesOfAnswer(answer: KeyAnswer | undefined): number {
+  if (answer instanceof Uint8Array) return answer.length;
+  return answer?.names.reduce((sum, { length }) => sum + length, 0) ?? 0;
 }
 
 function threadError({ message }: Error): RedisError {
