@@ -1,7 +1,7 @@
 import { latin1Of, writeLatin1 } from '../model/page.js';
 import type { Tree } from './tree.js';
 
-const PIECE_BYTES: number = 16 * 1024;
+export const PIECE_BYTES: number = 16 * 1024;
 const PATCH_BYTES = 64;
 const PATCHES_PER_PIECE: number = PIECE_BYTES / PATCH_BYTES;
 /** A piece is written anew instead of getting more patches than this. */
@@ -58,6 +58,15 @@ export class PagedString {
       const inPiece = part.slice(from - at, start + PIECE_BYTES - at);
       this.#writeInPiece(start, Math.min(start + PIECE_BYTES, Math.max(before, end)), from, inPiece);
     }
+  }
+
+  /** Replaces the bytes of the piece at the offset `start` that patches hide. The string stays as it is. */
+  eraseHiddenBytes(start: number): void {
+    const tree = this.#tree;
+    if (tree.rankOf(patchKey(start)) === tree.rankOf(pieceKey(start + PIECE_BYTES))) return;
+    const piece = tree.get(pieceKey(start)) ?? '';
+    const shown = this.read(start, start + piece.length);
+    if (shown !== piece) tree.put(pieceKey(start), shown);
   }
 
   #writeInPiece(start: number, end: number, at: number, part: string): void {

@@ -7,6 +7,7 @@ import {
   type Item,
   type LeafValue,
   PageBodyBuilder,
+  renewedSeparatorKey,
   shortestSeparatorKey,
   TreeNode,
   varint,
@@ -60,7 +61,7 @@ export class TreeBatch {
     this.#mergeChildren(level, above, '', undefined);
     while (level.keys.length > 1) {
       const next = this.#innerNode();
-      this.#packChildren(next, level, '');
+      this.#packChildren(next, level);
       level = next;
     }
     return level.recomputeTotals();
@@ -81,11 +82,10 @@ export class TreeBatch {
    */
   #mergeChildren(parent: TreeNode, node: TreeNode, low: string, end: string | undefined): void {
     let below = this.#innerNode();
-    let belowLow = low;
     const pack = (): void => {
       this.#packLeaves(parent);
       if (below.keys.length === 0) return;
-      this.#packChildren(parent, below, belowLow);
+      this.#packChildren(parent, below);
       below = this.#innerNode();
     };
     for (let at = 0; at < node.keys.length; at++) {
@@ -93,7 +93,7 @@ export class TreeBatch {
       const childEnd = node.keys[at + 1] ?? end;
       const item = node.items[at];
       const waitingBytes = below.encodedBytes + this.#run.out.end;
-      if (waitingBytes === 0) this.#runLow = belowLow = childLow;
+      if (waitingBytes === 0) this.#runLow = childLow;
       if (this.#hasEditBelow(childEnd) || (waitingBytes !== 0 && waitingBytes < SHORT_BYTES)) {
         const child = typeof item === 'string' ? this.#pages.takeNode(item) : (item as TreeNode);
         if (child.isLeaf) this.#mergeLeaf(parent, child, childEnd);
@@ -127,6 +127,7 @@ export class TreeBatch {
   #packLeaves(parent: TreeNode, kept: 0 | 1 = 0): void {
     const run = this.#run;
     const count = run.count - kept;
+    if (count !== 0) this.#runLow = renewedSeparatorKey(this.#runLow, run.keyOf(0));
     for (let from = 0, to = 0; from < count; from = to) {
       const wantedBytes = evenShare(run.startOf(count) - run.startOf(from));
       let [names, size] = ['', 0];
@@ -147,13 +148,13 @@ export class TreeBatch {
   }
 
   /** Cuts the children of `wide` into nodes of about equal size, and appends those to `parent`. */
-  #packChildren(parent: TreeNode, wide: TreeNode, low: string): void {
+  #packChildren(parent: TreeNode, wide: TreeNode): void {
     const { keys } = wide;
     for (let from = 0, to = 0, left = wide.encodedBytes; from < keys.length; from = to) {
       // With one child each, very long keys would make every level as wide as the one below.
       for (const rest = left - evenShare(left); to < keys.length && (to - from < 2 || left > rest); to++)
         left -= keys[to].length + INNER_ENTRY_OVERHEAD_BYTES;
-      const separator = from === 0 ? low : keys[from];
+      const separator = keys[from];
       keys[from] = '';
       const node = wide.slice(from, to, this.#owner);
       this.#onBuilt(node.encodedBytes);

@@ -117,6 +117,11 @@ export function shortestSeparatorKey(before: string, key: string): string {
   return key.slice(0, same + 1);
 }
 
+/** A separator that is a prefix of `first`, the lowest key behind it now. It is no longer than the one that it replaces. */
+export function renewedSeparatorKey(separator: string, first: string): string {
+  return first.startsWith(separator) ? separator : shortestSeparatorKey(separator, first);
+}
+
 /** Encodes a number as a varint (seven bits per character, the lowest first). */
 export function varint(number: number): string {
   if (number < 128) return String.fromCharCode(number);

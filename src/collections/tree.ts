@@ -7,6 +7,7 @@ import {
   type Item,
   type LeafValue,
   leafEntryBytes,
+  renewedSeparatorKey,
   shortestSeparatorKey,
   TreeNode,
 } from './tree-node.js';
@@ -55,6 +56,8 @@ export function nextOwner(): number {
  *
  * Invariant: a tree changes only the nodes of its `owner`, so a `fork` leaves its origin as it is. The origin must
  * not be changed afterwards, unless it is frozen first.
+ *
+ * Edits keep each separator a prefix of a key that exists, so that no page has a part of a removed one.
  */
 export class Tree {
   top: TreeNode;
@@ -423,9 +426,21 @@ export class Tree {
     node.count--;
     node.size += child.size - node.sizes[at];
     this.#setChild(node, at, child);
+    if (within === 0 && child.count !== 0) this.#renewSeparator(node, at);
     if (child.count === 0) this.#removeChild(node, at);
     else if (child.encodedBytes < PAGE_BYTES / 4 && !this.#mergeAdjacentChildren(node, at))
       this.#mergeAdjacentChildren(node, at - 1);
+  }
+
+  /** Call when a child has lost its first entry, and has others. */
+  #renewSeparator(node: TreeNode, at: number): void {
+    const old = node.keys[at];
+    if (old === '') return;
+    let first = this.#loadNode(node.items[at]);
+    while (!first.isLeaf) first = this.#loadNode(first.items[0]);
+    node.keys[at] = renewedSeparatorKey(old, first.keys[0]);
+    node.encodedBytes += node.keys[at].length - old.length;
+    onKeysChanged(node);
   }
 
   /** Keeps the node's count and size, since the child is empty or has been joined to its neighbour. */
@@ -452,6 +467,7 @@ export class Tree {
         const child = this.#writableNodeOf(node.items[at]);
         this.#removeRangeFromSubtree(child, low, high);
         this.#setChild(node, at, child);
+        if (low === 0) this.#renewSeparator(node, at);
       }
     }
     if (node.keys.length !== 0) node.keys[0] = '';

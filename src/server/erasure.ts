@@ -55,6 +55,7 @@ export class Erasure {
   #unreached: number[] = [];
   #rewriteAtMs = 0;
   #isReleased = false;
+  #hasLostDatabase = false;
   /** The schedule starts an erasure in each period after that of this time. */
   #lastMs: number | undefined;
 
@@ -77,7 +78,8 @@ export class Erasure {
     const { turn, store, isCaughtUp } = this.#options;
     if (this.#phase === 'rewriting') {
       const outcome = store.erasure.step();
-      if (outcome !== 'rewriting') this.#end(outcome === 'done' && !this.#isReleased ? 'partial' : outcome);
+      const isWhole = this.#isReleased && !this.#hasLostDatabase;
+      if (outcome !== 'rewriting') this.#end(outcome === 'done' && !isWhole ? 'partial' : outcome);
       return;
     }
     // Until then its clock may be wrong, and it may hold values that the others have deleted.
@@ -142,19 +144,22 @@ export class Erasure {
       if (why !== undefined) found++;
       if (why !== undefined && removals < REMOVALS_PER_TICK && this.#letGo(segment, offset, why)) removals++;
     });
-    const erased = new Set<number>();
+    /** For each database that it has proposed for, whether that is erased. */
+    const erased = new Map<number, boolean>();
     for (let isClean = false, databases = 1; !isClean || databases > 0; yield) {
       if (turn.nowMs - nowMs >= OUTLIVED_MS) outlivedLsn = Math.min(outlivedLsn, store.lastLsn);
       const own = collections.databasesToErase(wallMs);
       // A checkpoint erases only the keys that were removed before it began.
       if (store.erasure.ofBuckets === 0 && own.every(({ hasExpired }) => !hasExpired))
         store.erasure.ofBuckets = ++this.#count;
-      for (const { hash, isErased } of own) if (isErased) erased.add(hash);
-      databases = own.filter(({ hash }) => !erased.has(hash)).length;
+      for (const { hash, isErased } of own) erased.set(hash, isErased || erased.get(hash) === true);
+      databases = own.filter(({ hash }) => !erased.get(hash)).length;
       removals = 0;
       if (!isClean && walk(SLOTS_PER_TICK)) [isClean, this.#keysLeft, found] = [found === 0, found + databases, 0];
     }
     store.erasure.ofBuckets = 0;
+    // The next proposer of such a database may have ended this phase before it got it.
+    this.#hasLostDatabase = [...erased].some(([hash, isErased]) => !isErased && collections.holdsDatabase(hash));
     // A replica that lags still has the values that this node has replaced.
     const { lastLsn } = store;
     const lags = (stream: OutgoingStream | undefined, member: number): boolean =>

@@ -4,6 +4,7 @@ import { PAGE_BYTES } from '../../src/collections/limits.js';
 import { PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { Tree } from '../../src/collections/tree.js';
+import type { TreeNode } from '../../src/collections/tree-node.js';
 import { PageNameGenerator } from '../../src/model/page.js';
 
 function writeAndRead(tree: Tree, writer: PageWriter, bodies: Map<string, string>): Tree {
@@ -87,6 +88,35 @@ test('a B+tree used as a list matches a reference array after inserts, replaceme
     if (step % 250 !== 0) continue;
     t.deepEqual(entriesOf(tree), model);
     t.deepEqual(entriesOf(tree, rank, rank + 50, true), model.slice(rank, rank + 50).reverse());
+  }
+});
+
+test('no page keeps the name of a removed entry as a separator, however it was removed', (t) => {
+  const removals: Record<string, (tree: Tree, keys: string[]) => void> = {
+    singly: (tree, keys) => keys.map((key) => tree.delete(key)),
+    'as a range': (tree, keys) => tree.cut(tree.rankOf(keys[0]), tree.rankOf(keys[0]) + keys.length),
+    'in a batch': (tree, keys) => tree.inBatch(1, () => keys.map((key) => tree.write(key, undefined))),
+  };
+  for (const [how, remove] of Object.entries(removals)) {
+    const { empty, commit, pages, bodies, newWriter } = pageStore();
+    const groupOf = (at: number) =>
+      Array.from({ length: 1 + (at % 37) }, (_, one) => `${1000 + at}-secret-${10 + one}`);
+    for (let at = 0; at < 200; at++)
+      for (const key of [...groupOf(at), `${1000 + at}-stays`]) empty.put(key, 'v'.repeat(200));
+    const tree = commit(empty);
+    const writer = newWriter();
+    pages.early = writer;
+    const textBelow = (node: TreeNode): string =>
+      node.keys.join() +
+      (node.isLeaf
+        ? ''
+        : node.items.map((item) => textBelow(typeof item === 'string' ? pages.node(item) : (item as TreeNode))));
+    for (let at = 0; at < 200; at++) {
+      remove(tree, groupOf(at));
+      for (const { name, body } of writer.pages) bodies.set(name, body);
+      if (textBelow(tree.top).includes(`${1000 + at}-se`)) t.fail(`group ${at}, removed ${how}`);
+    }
+    t.true(Array.from({ length: 200 }, (_, at) => tree.rankOf(`${1000 + at}-stays`) === at).every(Boolean), how);
   }
 });
 

@@ -52,4 +52,12 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     find: 'keepsReplies(view, offset) || hasJournal',
     replace: 'hasJournal',
   },
+  {
+    name: 'erasure-spares-patched-bytes',
+    why: 'An erasure leaves the bytes of a long string that SETRANGE has overwritten.',
+    workload: 'erasures',
+    file: 'dist/src/collections/paged-string.js',
+    find: 'if (shown !== piece)',
+    replace: 'if (false)',
+  },
 ];

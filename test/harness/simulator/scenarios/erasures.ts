@@ -7,6 +7,7 @@ import type { Store } from '../../../../src/storage/store.js';
 import { memoryScratchFile } from '../../support/memory-store.js';
 import { operatorOptions, tried } from '../actors/client/application-access.js';
 import { libraryClient } from '../actors/connections.js';
+import { handOverAtRandom } from '../actors/operator.js';
 import { injectFaults } from '../faults/inject-faults.js';
 import type { RunReport, SimulateOptions } from '../run/simulate.js';
 import { SimCluster } from '../world/sim-cluster.js';
@@ -14,7 +15,19 @@ import { ClientRun } from './client-run.js';
 
 const [DATABASE, ACCOUNTS, KEPT_KEYS, TIMEOUT_MS] = [16, 200, 300, 5000];
 const SECRET = 'secret-of-';
-const KINDS = ['deleted', 'overwritten', 'expired', 'purged', 'serial', 'atomic', 'atomic-expired', 'field', 'popped'];
+const KINDS = [
+  'deleted',
+  'overwritten',
+  'expired',
+  'purged',
+  'serial',
+  'atomic',
+  'atomic-expired',
+  'field',
+  'popped',
+  'patched',
+  'member',
+];
 const padded = (text: string): string => text.padEnd(400, '.');
 
 /**
@@ -69,7 +82,14 @@ class Run extends ClientRun {
     await this.#atomic(['set', 'gone', secret('atomic')], ['set', 'brief', secret('atomic-expired'), 'px', 3000]);
     await sendCommands(db, 'hash', [['hset', 'hash', 'gone', secret('field'), 'stays', 'v']], true);
     await sendCommands(db, 'list', [['rpush', 'list', `${SECRET}popped`, 'stays']], true);
+    await this.#atomic(['set', 'long', `${SECRET}patched`.padEnd(2000, '.')]);
+    // With equal scores, nearly all of a member's name separates two leaves.
+    const members = (name: string): string[] => Array.from({ length: 100 }, (_, at) => `${name}${100 + at}`);
+    const scored = ['a', `${SECRET}member`, 'z'].flatMap(members).flatMap((member) => [0, member]);
+    await sendCommands(db, 'ranks', [['zadd', 'ranks', ...scored]], true);
     await this.#sleep(this.random.pick([3000, 100_000]));
+    await this.#atomic(['setrange', 'long', 0, '.'.repeat(20)]);
+    await sendCommands(db, 'ranks', [['zrem', 'ranks', ...members(`${SECRET}member`)]], true);
     await db.set('expired', secret('expired'), { ttlMs: 100 });
     await Promise.all([db.delete('deleted'), db.set('overwritten', 'new'), db.set('serial', 'new')]);
     await this.#atomic(['del', 'gone']);
@@ -80,9 +100,13 @@ class Run extends ClientRun {
 
   protected async incident(): Promise<void> {
     const cluster = this.#cluster;
-    const trouble = this.#isScheduled ? 'schedule' : this.random.pick(['none', 'none', 'dead-node', 'faults']);
+    const trouble = this.#isScheduled
+      ? 'schedule'
+      : this.random.pick(['none', 'none', 'dead-node', 'faults', 'hand-overs']);
     this.begin(trouble);
     if (trouble === 'dead-node') cluster.crash('n3');
+    if (trouble === 'hand-overs')
+      handOverAtRandom(cluster, { note: (_, text) => this.note(text()) }, this.world.nowMs + 200_000);
     const trading = this.#trade();
     if (trouble === 'schedule') await this.#awaitSchedule();
     else await this.#compact(trouble);
@@ -110,7 +134,7 @@ class Run extends ClientRun {
     const begun = await this.settle(options.client.ready().then(() => beginCompaction(options)));
     const nodes = await this.settle(finishCompaction(begun, { ...options, onProgress }));
     const named = nodes.filter(({ phase }) => phase !== 'done').map(({ node }) => this.#cluster.nameOf(node));
-    if (trouble === 'faults' && named.length > 0) return this.begin('named-nodes');
+    if ((trouble === 'faults' || trouble === 'hand-overs') && named.length > 0) return this.begin('named-nodes');
     if (`${named}` !== (trouble === 'dead-node' ? 'n3' : '')) this.fail(`it ends with ${JSON.stringify(nodes)}`);
     this.#requireErased(this.#cluster.names.filter((name) => !named.includes(name)));
   }
@@ -180,8 +204,9 @@ class Run extends ClientRun {
     const kept = Array.from({ length: KEPT_KEYS }, (_, at) => [`kept${at}`, padded(`${at}`)]);
     for (const [key = '', value] of [...gone, ['overwritten', 'new'], ['serial', 'new'], ...kept])
       if ((await db.get(key)) !== value) this.fail(`${key} has changed`);
-    const [size] = await sendCommands(db, databaseKeyPrefix(DATABASE), [['dbsize']], false);
-    if (size !== 2 * ACCOUNTS) this.fail(`the atomic database has ${size} keys`);
+    const [size, bits] = await sendCommands(db, databaseKeyPrefix(DATABASE), [['dbsize'], ['bitcount', 'long']], false);
+    if (size !== 2 * ACCOUNTS + 1) this.fail(`the atomic database has ${size} keys`);
+    if (bits !== 4 * 2000) this.fail('the long string has changed');
   }
 
   #atomic(...commands: (string | number)[][]) {
