@@ -1,5 +1,6 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { SystemRandom } from '../../platform/process/system-random.js';
+import { ATOMIC_DATABASE } from '../../provisioning/redis-url.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { StopRequest } from '../../terminal/stop-request.js';
@@ -89,7 +90,7 @@ async function runUntilStopped(
     const running = await Promise.race([cluster.start(), stop.requested]);
     if (typeof running !== 'string') {
       report.result(
-        running as unknown as JsonValue,
+        { ...running, redisUrl: running.redisUrl && `${running.redisUrl}/${ATOMIC_DATABASE}` } as unknown as JsonValue,
         clusterReadyMessage(running, options.data, commandName(context.io)),
       );
       for (const plan of plans)
