@@ -8,6 +8,7 @@ import { COPY_MUTANTS } from './mutants-copies.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { DATABASE_MUTANTS } from './mutants-databases.js';
+import { DEFAULT_MUTANTS } from './mutants-defaults.js';
 import { ENCRYPTION_MUTANTS } from './mutants-encryption.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { EVENT_MUTANTS } from './mutants-events.js';
@@ -117,6 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROMOTION_MUTANTS,
   ...RANGE_MUTANTS,
   ...STAGED_MUTANTS,
+  ...DEFAULT_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {
