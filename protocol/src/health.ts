@@ -67,6 +67,8 @@ export interface NodeHealth {
   readonly serves: boolean;
   /** Node numbers of the cluster members that this node cannot reach. */
   readonly missing: readonly number[];
+  /** For how long it has accepted connections; 0 while it stops. */
+  readonly listeningMs?: number | undefined;
   /** The node's usage of its resource limits; empty if its release is too old to report them. */
   readonly limits: readonly LimitReport[];
   readonly release?: string | undefined;
@@ -106,6 +108,8 @@ export interface ClusterHealth {
 /** The most nodes that a health message lists by number; the rest appear as "and N more". */
 const LISTED_NODES_MAX = 5;
 const FORECASTS_MAX = 5;
+/** A node that has just started, and its peers, have this long to connect. */
+const CONNECTING_MS = 10_000;
 
 /** Failures that are the cluster's fault. The others come from what a client asks for, or from a limit, which has its own report. */
 const FAULT_CODES: ReadonlySet<string> = new Set([
@@ -271,11 +275,12 @@ function hungDiskMessages(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   );
 }
 
-/** One message for each running node that some serving nodes cannot reach. */
+/** One message for each running node that some serving nodes cannot reach, unless a start or a stop explains that. */
 function unreachableNodeMessages(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  const settled = new Map([...nodes].filter(([, { listeningMs = CONNECTING_MS }]) => listeningMs >= CONNECTING_MS));
   return topology.nodes.flatMap(({ number, address }) => {
-    const others = [...nodes].filter(([, { serves, missing }]) => serves && missing.includes(number));
-    if (!nodes.has(number) || others.length === 0) return [];
+    const others = [...settled].filter(([, { serves, missing }]) => serves && missing.includes(number));
+    if (!settled.has(number) || others.length === 0) return [];
     const who = formatNodeList(others.map(([other]) => other));
     return [`${who} cannot reach node ${number} at ${address}, although it runs: check the network between them`];
   });

@@ -7,6 +7,8 @@ export interface ClientConnection {
   readonly clientKey: string;
   /** The Redis command that the connection began last; undefined in MemDB's own protocol. */
   readonly command: string | undefined;
+  /** Whether it only looks at the data for an operator. Its calls then make no key count as hot. */
+  readonly inspects?: boolean;
   describe(): ReportedConnection;
   /** Closes the connection at once. Requests that are in flight get no reply. */
   close(reason: string): void;

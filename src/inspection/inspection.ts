@@ -150,7 +150,8 @@ export class Inspection {
     return (error) => {
       const nowMs = clock.monotonicMs();
       const tookMs = nowMs - startedMs;
-      this.#activity.addSample({ key, clientKey, operation, isWrite: !isRead(opcode), weight, tookMs }, nowMs);
+      const counted = connection.inspects === true ? keyInDatabase(key.database, NO_KEY) : key;
+      this.#activity.addSample({ key: counted, clientKey, operation, isWrite: !isRead(opcode), weight, tookMs }, nowMs);
       if (tookMs < this.thresholdMs) return;
       this.#lastSlowMs.set(connection, nowMs);
       this.#logSlow(connection, tookMs, nowMs, () => ({ key, operation, stages: trace?.stagesInWords ?? '', error }));

@@ -59,7 +59,7 @@ interface LoggedConflict {
 export class ConflictLog {
   readonly #turn: Turn;
   /** The conflicts currently in the log, oldest first. */
-  readonly #loggedConflicts: LoggedConflict[] = [];
+  #loggedConflicts: LoggedConflict[] = [];
   /** Monotonic time of the newest conflict dropped from the log; until one is dropped, the time the log was created. */
   #lastDroppedConflictMs: number;
   #rateWindowStartMs = 0;
@@ -108,6 +108,10 @@ export class ConflictLog {
       this.#dropOldestConflict();
     const conflicts = this.#loggedConflicts.map(({ conflict }) => conflict).reverse();
     return { sinceMs: Math.round(wallMs - (nowMs - Math.max(this.#lastDroppedConflictMs, oldestMs))), conflicts };
+  }
+
+  forget(isMeant: (key: Uint8Array) => boolean): void {
+    this.#loggedConflicts = this.#loggedConflicts.filter(({ conflict }) => !isMeant(conflict.key));
   }
 
   clear(): void {

@@ -82,7 +82,7 @@ function secretInRole(keys: NodeKeys, role: Role, keyId: string): Uint8Array | u
 function commonHandshakeOptions(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {
   return {
     clusterId: node.topology?.clusterId ?? new Uint8Array(16),
-    features: FEATURES_KNOWN & ~(options.disk === undefined ? 0 : Feature.diskless),
+    features: (FEATURES_KNOWN | Feature.inspects) & ~(options.disk === undefined ? 0 : Feature.diskless),
     format: highestAllowedFormatVersion(options.config),
     random: (bytes: Uint8Array) => options.random.fill(bytes),
     keyAgreement: options.keyAgreement,

@@ -64,6 +64,7 @@ export function nodeStatus(node: NodeState): object {
     generation: node.generation,
     ...processStatus(node.process),
     phase: node.phase,
+    listeningMs: node.phase === 'draining' ? 0 : node.server?.listeningMs,
     ready: node.notReadyReason() ?? true,
     address: formatAddress(node.address),
     epoch: topology?.epoch ?? 0,

@@ -14,6 +14,7 @@ import {
 } from '@memdb/protocol';
 import { hasCommands, isRead } from '../model/operation-table.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from './replies.js';
+import { isRoutineRefusal } from './routine-refusals.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 
 /** What the sender of a forwarded request gets: the replica's reply, or an error of this node. */
@@ -58,8 +59,10 @@ export function relayReply(
   if (error !== undefined)
     replies.error(target, opcode, correlation, isRepeated ? withOutcome(error, 'unknown') : error);
   else {
-    if (code !== undefined) replies.noteError(target, errorCodeName(code));
-    else if (hasCommands(opcode))
+    if (code !== undefined) {
+      const isRoutine = code === ErrorCode['clock-ahead'] && isRoutineRefusal(decodeErrorBody(bytes, view, body, end));
+      if (!isRoutine) replies.noteError(target, errorCodeName(code));
+    } else if (hasCommands(opcode))
       replies.noteCommandErrors(target, bytes, view, body + COMMANDS_REPLY_FIXED_BYTES, end);
     const at = replies.begin(target, opcode, flags, correlation, end - body);
     copyBytes(target.out.bytes, target.out.view, at, bytes, view, body, end - body);

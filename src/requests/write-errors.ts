@@ -3,6 +3,7 @@ import { bitCount } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import { DATABASE_FULL_MESSAGE } from '../model/eviction-policy.js';
 import { type ReplyError, refusal } from './replies.js';
+import { LEASE_EXHAUSTED_MESSAGE, PAST_BOUND_MESSAGE } from './routine-refusals.js';
 
 /** Errors of writes: refusals, and failures with an unknown outcome. */
 
@@ -43,15 +44,9 @@ export const MAX_ENTRIES_REACHED: ReplyError = refusal(
   `storage.max_entries is reached: delete keys, raise it, ${EVICTION_ADVICE}`,
 );
 
-export const CLOCK_LEASE_EXHAUSTED: ReplyError = refusal(
-  'clock-ahead',
-  'the node is extending its clock lease; try again in a moment',
-);
+export const CLOCK_LEASE_EXHAUSTED: ReplyError = refusal('clock-ahead', LEASE_EXHAUSTED_MESSAGE);
 
-export const PAST_STAMP_BOUND: ReplyError = refusal(
-  'clock-ahead',
-  'the logical time of the cluster has passed the bound of this write; try again',
-);
+export const PAST_STAMP_BOUND: ReplyError = refusal('clock-ahead', PAST_BOUND_MESSAGE);
 
 export const TOO_MANY_JUMPS: ReplyError = refusal(
   'clock-ahead',

@@ -13,6 +13,7 @@ import {
 import { withoutShrinking } from '@memdb/protocol/internal';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { returnedRangeOf } from '../model/database-range.js';
+import type { LamportClock } from '../model/lamport-clock.js';
 import { type Notices, REMOVALS_TOPIC } from '../model/notices.js';
 import { type RootKey, rootKeyOf } from '../model/root-keys.js';
 import { deletedOrExpiredAtMs } from '../model/serial-record.js';
@@ -34,6 +35,9 @@ export interface ApplicationRemoverOptions {
   readonly timers: Timers;
   readonly turn: Turn;
   readonly isBusyWith: (hash: number) => boolean;
+  readonly lamport: Pick<LamportClock, 'current'>;
+  /** Called in each epoch in which an application is being removed. */
+  readonly onRemoving: () => void;
   readonly submit: (request: WireRequest) => void;
 }
 
@@ -64,7 +68,7 @@ export class ApplicationRemover {
 
   constructor(options: ApplicationRemoverOptions) {
     this.#options = options;
-    this.#client = new LocalClient(options.operations, this.#session);
+    this.#client = new LocalClient(options.operations, this.#session, () => options.lamport.current);
     this.#topology = options.topology;
     this.onEpoch(options.topology);
   }
@@ -75,6 +79,7 @@ export class ApplicationRemover {
     this.#finished.clear();
     this.#settledMs = turn.nowMs + SETTLING_MS;
     this.emptied = [];
+    if (this.#removed.length > 0) this.#options.onRemoving();
     this.#steps = this.#removed.length + this.#shrinking.length === 0 ? undefined : this.#run();
     if (this.#steps === undefined) notices.unlisten(REMOVALS_TOPIC, this);
     else notices.listen(REMOVALS_TOPIC, this);

@@ -1,4 +1,4 @@
-import type { ReportedConnection } from '@memdb/protocol';
+import { Feature, type ReportedConnection } from '@memdb/protocol';
 import type { ClientConnection } from '../inspection/client-connection.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
@@ -9,12 +9,18 @@ export class InspectedSession implements ClientConnection {
   readonly protocol = 'memdb';
   readonly clientKey: string;
   readonly command: undefined = undefined;
+  readonly inspects: boolean;
   readonly #session: Session;
   readonly #turn: Turn;
 
-  constructor(session: Session, clientKey: string, turn: Turn) {
+  constructor(
+    session: Session,
+    { keyId, features }: { readonly keyId: string; readonly features: number },
+    turn: Turn,
+  ) {
     this.#session = session;
-    this.clientKey = clientKey;
+    this.clientKey = keyId;
+    this.inspects = (features & Feature.inspects) !== 0;
     this.#turn = turn;
   }
 

@@ -70,6 +70,11 @@ export class ReconfigurationRequests {
       else refuse(refusal('bad-request', reason));
       return;
     }
+    const objection = reconfigurer.previewRefusal(request);
+    if (objection !== undefined) {
+      refuse(refusal('bad-request', objection));
+      return;
+    }
     const steps = this.#options.preview(request);
     const advance = (): void => {
       try {

@@ -31,6 +31,13 @@ test('nodes that all answer, but cannot reach each other, are not healthy', (t) 
   t.like(healthOf(three, { missing: [3] }, { missing: [3] }, undefined), { level: 'degraded', problems: [] });
 });
 
+test('the network is not blamed while a node starts or stops', (t) => {
+  const three = topologyOf([1, 2, 3]);
+  const problemsAfter = (listeningMs: number) =>
+    healthOf(three, { missing: [3] }, {}, { missing: [2], listeningMs }).problems.length;
+  t.deepEqual([0, 9999, 10_000].map(problemsAfter), [0, 0, 2]);
+});
+
 test('a warning names the nodes whose keys differ', (t) => {
   const three = topologyOf([1, 2, 3]);
   const keys = (digest: string) => ({ keysFile: { digest } });

@@ -211,6 +211,8 @@ export interface KillOptions extends OperationOptions {
 
 /** Client options with their defaults filled in and checked. */
 export interface Settings {
+  /** The feature bits that the handshake offers. */
+  readonly features: number;
   readonly timeoutMs: number;
   readonly consistency: ConsistencyLevel;
   readonly zone: string | undefined;

@@ -34,6 +34,7 @@ export interface NodeReport {
   readonly failuresPerSecond?: Readonly<Record<string, number>> | undefined;
   readonly hungSyncSeconds?: number | undefined;
   readonly lastBackupAtMs?: number | undefined;
+  readonly listeningMs?: number | undefined;
   readonly keys: number;
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   /** Undefined if the node's release does not report them. */
@@ -127,6 +128,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     failuresPerSecond: status.failuresPerSecond as Record<string, number> | undefined,
     hungSyncSeconds: status.hungSyncSeconds as number | undefined,
     lastBackupAtMs: status.lastBackupAtMs as number | undefined,
+    listeningMs: status.listeningMs as number | undefined,
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     databases: status.databases as DatabaseReport[] | undefined,

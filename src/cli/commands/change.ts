@@ -8,6 +8,7 @@ import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { fetchPreview, previewText } from '../reconfiguration/preview.js';
 import { cancelQueuedReconfigurations } from '../reconfiguration/queued-requests.js';
+import { addRoomOption, type RoomOptions, requireRoomFor } from '../reconfiguration/room-check.js';
 import {
   addReconfigurationOptions,
   FINISHED_STEPS_STAY,
@@ -40,12 +41,19 @@ export function registerChangeCommand(program: Command, context: CliContext): vo
     .option('--weight <weight>', 'join: of the new node', Number, 1)
     .option('--zone <name>', 'join: of the new node; move: of the node')
     .option('--host <name>', 'join: of the new node; move: of the node');
-  addDataOptions(preview).action(
-    async (kind: string, node: string | undefined, weight: string | undefined, options: PreviewOptions) => {
+  addDataOptions(addRoomOption(preview)).action(
+    async (
+      kind: string,
+      node: string | undefined,
+      weight: string | undefined,
+      options: PreviewOptions & RoomOptions,
+    ) => {
       await withAdmin(context, options, async (client) => {
         const named = (): NamedNode => findNode(node ?? '', client.topology);
         const request = parsePreviewRequest(kind, named, node, weight, options);
         const result = await fetchPreview(client, request);
+        if (request.kind === 'leave' || request.kind === 'remove' || request.kind === 'rebalance')
+          await requireRoomFor(client, [request], options);
         context.report.result(result as unknown as JsonValue, previewText(result));
       });
     },

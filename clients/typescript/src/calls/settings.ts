@@ -1,6 +1,8 @@
 import { isDate } from 'node:util/types';
 import {
   Consistency,
+  FEATURES_KNOWN,
+  Feature,
   isUnixSeconds,
   parseSecret,
   parseSeed,
@@ -30,6 +32,9 @@ const RETAINED_BYTES_MIN = 65_536;
 export const TIMER_DELAY_MS_MAX: number = 2 ** 31 - 1;
 const INTEGER_OPTION_MAX = 2 ** 31 - 1;
 
+/** An option of `connect` for tools that show data to an operator: the client's calls make no key count as hot. */
+export const INSPECTS: unique symbol = Symbol('inspects');
+
 /** Checks the options and fills in defaults. Throws MemDbError `bad-request`. */
 export function settingsOf(options: ClientOptions): Settings {
   checkOptions('connect', options);
@@ -46,6 +51,7 @@ export function settingsOf(options: ClientOptions): Settings {
     throw badArgument(`zone must be the name of a zone, as in node.zone, not ${JSON.stringify(zone)}.`);
   }
   return {
+    features: FEATURES_KNOWN | (INSPECTS in options ? Feature.inspects : 0),
     zone,
     keyPrefix,
     timeoutMs: integerOptionInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),

@@ -3,6 +3,7 @@
 export { HOLDS_NO_CALLS } from '../calls/key-watch.js';
 export { sendCommands } from '../calls/send-commands.js';
 export { ATTEMPT, type AttemptOption } from '../calls/serial-operation.js';
+export { INSPECTS } from '../calls/settings.js';
 export { resultsOf } from '../databases/many-keys.js';
 export { checkDeletedParts } from '../databases/ranges/deleted-parts.js';
 export { cursorOfWholeNames } from '../databases/ranges/range-cursor.js';
