@@ -1,3 +1,4 @@
+import type { Sessions } from './auth/sessions.js';
 import type { Tokens } from './auth/tokens.js';
 import type { ClusterLink } from './cluster/cluster-link.js';
 import type { KeyLinks } from './cluster/key-links.js';
@@ -15,7 +16,10 @@ export interface ManagerContext {
   readonly options: ManagerOptions;
   readonly world: World;
   readonly tokens: Tokens;
+  readonly sessions: Sessions;
   readonly link: ClusterLink;
+  /** A second admin connection, so that large values do not delay the polls of `link`. */
+  readonly inspector: ClusterLink;
   /** The cluster connection for the data of tokens that may do everything, with a client key that may too. */
   readonly data: ClusterLink;
   /** The cluster connections for the data of client keys that have logged in. */
@@ -30,7 +34,12 @@ export interface ManagerContext {
   readonly keyedAdds: KeyedAdds;
 }
 
+/** The cluster connection for the keys and counters of the admin API. Its calls make no key count as hot. */
+export function dataLink({ inspector, link }: Pick<ManagerContext, 'inspector' | 'link'>): ClusterLink {
+  return inspector.client === undefined ? link : inspector;
+}
+
 /** The cluster connection that may do everything with data: the data connection if it has an access key, else admin. */
-export function dataLink({ data, link }: Pick<ManagerContext, 'data' | 'link'>): ClusterLink {
+export function fullLink({ data, link }: Pick<ManagerContext, 'data' | 'link'>): ClusterLink {
   return data.hasKey ? data : link;
 }

@@ -85,6 +85,19 @@ export const LOGIN_GLOBAL_REFILL_MS = 250;
 /** How many client addresses the login rate limiter tracks, at 100 bytes each. */
 export const LOGIN_ADDRESSES_MAX = 4096;
 
+/**
+ * How long a manager relies on the cluster's word that a session has not logged out. So a token in use costs two reads a
+ * second at most, and a logout takes this long.
+ */
+export const SESSION_LEASE_MS = 500;
+/** Timeout of each of the up to two reads that ask whether a session has logged out. */
+export const SESSION_READ_TIMEOUT_MS = 1000;
+/** After such a read has found no quorum, requests for data do not wait for the next one within this time. */
+export const SESSION_OUTAGE_GRACE_MS = 5000;
+/** Logouts that one access key may have in a burst; it gets one more each `LOGOUT_REFILL_MS`. Each leaves 200 bytes in the cluster. */
+export const LOGOUTS_MAX = 1000;
+export const LOGOUT_REFILL_MS = 1000;
+
 /** How many responses to admin actions are cached for idempotent retries. */
 export const IDEMPOTENT_ANSWERS_MAX = 1000;
 /**
@@ -111,6 +124,8 @@ export const EVENTS_MAX = 1000;
 
 /** The most WebSocket clients that may be connected to the live feed at once. */
 export const VIEWERS_MAX = 64;
+/** The same for the sessions of each application. They count apart, so that they cannot shut out anybody else. */
+export const APPLICATION_VIEWERS_MAX = 16;
 /** A live feed client is disconnected when its unsent output exceeds this: 10 s of metrics of 50 nodes. */
 export const VIEWER_BYTES_MAX: number = 1024 * 1024;
 /** A live feed client that answers no ping for this long is disconnected. */

@@ -23,6 +23,8 @@ export interface ClientKey extends SharedKey {
   readonly isRestricted?: boolean;
   /** The same for all keys of one application. What the manager keeps for one of them serves the others too. */
   readonly owner?: string | undefined;
+  /** The name of the application whose secret it is. */
+  readonly application?: string | undefined;
 }
 
 /**
@@ -129,7 +131,7 @@ export interface ManagerOptions extends ManagerAccess {
     change: FillingChange,
     reports: RoomReports,
     override: string,
-  ) => string | undefined;
+  ) => { readonly code: string; readonly message: string } | undefined;
   /** How long a token from `POST /login` is valid. */
   readonly sessionMs: number;
   /** Origins that browsers may call from, besides the manager's own. Empty: CORS is off. */

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
 import type { WireApplication } from '@memdb/protocol';
 import { createApp } from './api/app.js';
+import { Sessions } from './auth/sessions.js';
 import { Tokens, tokenSourcesOf } from './auth/tokens.js';
 import { newestApplications } from './cluster/applications.js';
 import { ClusterLink } from './cluster/cluster-link.js';
@@ -9,13 +10,14 @@ import { isServing } from './cluster/health.js';
 import { KeyLinks, unrestricted } from './cluster/key-links.js';
 import { Readiness } from './cluster/readiness.js';
 import { Watcher } from './cluster/watcher.js';
-import { dataLink } from './context.js';
+import { fullLink } from './context.js';
 import { type DataContext, dataContextOf } from './data/data-context.js';
 import { KeyedAdds } from './data/keyed-adds.js';
 import { AuditLog } from './events/audit-log.js';
 import { EventLog } from './events/event-log.js';
 import { logUnexpectedErrors, reportUnexpected } from './events/unexpected-errors.js';
 import { createCalls } from './grpc/calls.js';
+import { SESSION_READ_TIMEOUT_MS } from './limits.js';
 import { LiveFeed } from './live/live-feed.js';
 import type { ManagerAccess, ManagerOptions } from './options.js';
 import { GrpcListener } from './platform/grpc-listener.js';
@@ -42,7 +44,7 @@ export interface Manager {
 
 /**
  * Starts a cluster manager: REST API, gRPC, live feed and dashboard. Resolves once it listens, even if the cluster is
- * unreachable. A manager has no durable state, so any number of them may run, and stop at any time.
+ * unreachable. A manager has no files, so any number of them may run, and stop at any time.
  *
  * @example const manager = await startManager(options); … await manager.close();
  */
@@ -55,6 +57,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
     void watcher.poll();
   };
   const link = new ClusterLink({ seeds, nodeTls, role: 'admin', keys: adminKeys, onConnected }, world);
+  const inspector = new ClusterLink({ seeds, nodeTls, role: 'admin', keys: adminKeys }, world);
   const data = new ClusterLink(
     { seeds, nodeTls, role: 'client', keys: unrestricted(clientKeys), onConnected: () => noteReadiness() },
     world,
@@ -78,19 +81,25 @@ export async function startManager(options: ManagerOptions, world: World = realW
     feed.tick();
     checkWatches();
     noteReadiness();
+    sessions.tick().catch(reportUnexpected);
   };
   const watcher: Watcher = new Watcher({ link, world, events, onPoll });
   const readiness = new Readiness({ watcher, link, data, world });
   const tokens = new Tokens(tokenSourcesOf(options));
+  const onEnded = (): void => {
+    feed.dropUnauthorized();
+    checkWatches();
+  };
+  const sessions = new Sessions({ tokens, db: () => link.opened(SESSION_READ_TIMEOUT_MS), world, onEnded });
   const stop = new AbortController();
   // Every gRPC call in flight adds a listener.
   setMaxListeners(0, stop.signal);
   const context = {
-    ...{ options, world, tokens, link, data, keyLinks, watcher, readiness, events },
+    ...{ options, world, tokens, sessions, link, inspector, data, keyLinks, watcher, readiness, events },
     stopping: stop.signal,
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => world.monotonicMs()),
-    keyedAdds: new KeyedAdds(() => dataLink({ data, link }).open, world),
+    keyedAdds: new KeyedAdds(() => fullLink({ data, link }).open, world),
   };
   const feed = new LiveFeed(context);
   const dataContext = dataContextOf(context);
@@ -109,6 +118,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
   });
   const stopLogging = logUnexpectedErrors(options.telemetry);
   link.start();
+  inspector.start();
   data.start();
   watcher.start();
   return {
@@ -124,6 +134,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
       feed.tick();
       checkWatches();
       link.setKeys(access.adminKeys);
+      inspector.setKeys(access.adminKeys);
       data.setKeys(unrestricted(access.clientKeys));
       keyLinks.setKeys(access.clientKeys);
     },
@@ -133,7 +144,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
       feed.close();
       await Promise.all([listener.close(), grpc?.close()]);
       watcher.stop();
-      await Promise.all([link.close(), data.close(), keyLinks.close()]);
+      await Promise.all([link.close(), inspector.close(), data.close(), keyLinks.close()]);
       stopLogging();
     },
   };

@@ -1,2 +1,2 @@
-/** The stored keys under which managers keep idempotency keys begin so. One character stands for each byte. */
+/** The stored keys under which managers keep idempotency keys and logouts begin so. One character stands for each byte. */
 export const IDEMPOTENCY_RECORD_PREFIX = '\xffdb\x00once:';

@@ -57,6 +57,7 @@ export class ManagerCredentialFiles {
       secret,
       isRestricted: true,
       owner: rights?.owner,
+      application: rights?.grants.application,
     }));
     return { ...this.#access, clientKeys: [...this.#access.clientKeys, ...derived] };
   }

@@ -183,13 +183,18 @@ export function roomRefusalOfRequests(
   requests: readonly ReconfigurationRequest[],
   reports: RoomReports,
   override: string,
-): string | undefined {
+): { readonly code: 'memory-full' | 'room-unknown'; readonly message: string } | undefined {
   const { peak, doubt } = forecastRoom(topology, requests, reports);
   const isAmidOthers = topology.pending !== undefined || [...reports.values()].some((one) => one?.waiting?.length);
   const refusal = roomRefusal(peak, override, requests[0].kind);
-  if (refusal !== undefined) return isAmidOthers ? `${refusal}. This counts the changes that are under way` : refusal;
+  if (refusal !== undefined)
+    return {
+      code: 'memory-full',
+      message: isAmidOthers ? `${refusal}. This counts the changes that are under way` : refusal,
+    };
   if (doubt === undefined) return undefined;
-  return `nothing was changed, because it is not known whether the data would fit: ${doubt}. See memdb status. ${override} goes on anyway`;
+  const message = `nothing was changed, because it is not known whether the data would fit: ${doubt}. See memdb status. ${override} goes on anyway`;
+  return { code: 'room-unknown', message };
 }
 
 export function roomRefusalOfRequest(
@@ -197,7 +202,7 @@ export function roomRefusalOfRequest(
   request: ReconfigurationRequest,
   reports: RoomReports,
   override: string,
-): string | undefined {
+): ReturnType<typeof roomRefusalOfRequests> {
   return roomRefusalOfRequests(topology, [request], reports, override);
 }
 

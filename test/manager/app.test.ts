@@ -327,7 +327,7 @@ test('failed logins are rate-limited for a while, and logins are audited', async
   );
   t.false(JSON.stringify(app.audit).includes(app.adminKey));
   const reported = app.context.events.recent.map(({ severity, message }) => `${severity}: ${message}`);
-  t.is(reported[0], 'warning: A login was refused: wrong-key.');
+  t.is(reported[0], 'warning: A login was refused: the key was wrong.');
   t.is(reported.at(-1), 'info: ops logged in.');
 });
 

@@ -51,7 +51,7 @@ test('a client key grants access to data routes but not to admin routes', async 
   const ask = (method: string, path: string): Promise<Response> =>
     app.ask(method, path, undefined, { Authorization: `Bearer ${token}` });
   t.is(await (await ask('GET', '/v1/kv/k')).text(), 'v');
-  const administration = (await operationsOf(app)).filter(({ path }) => /^\/api\/(?!v1\/login)/.test(path));
+  const administration = (await operationsOf(app)).filter(({ path }) => /^\/api\/(?!v1\/log(in|out))/.test(path));
   t.true(administration.length > 20);
   for (const { method, path } of administration) t.is(await codeOf(await ask(method, path)), '403 not-permitted', path);
   t.is((await app.ask('GET', '/v1/kv/k', undefined, { Authorization: `Bearer ${TOKEN}` })).status, 200);

@@ -27,7 +27,11 @@ function founded(replicationFactor: number): WireTopology {
 function managerOf(topology: WireTopology, asked: object[] = [], used = 700): ManagerApp {
   const { applications, ...ofClients } = topology;
   const app = managerApp({
-    admin: { topology: async () => ofClients, change: async (one: object) => asked.push(one) },
+    admin: {
+      topology: async () => ofClients,
+      change: async (one: object) => asked.push(one),
+      preview: async () => ({}),
+    },
   });
   const { options, watcher } = app.context;
   Object.assign(options, { roomRefusal: roomRefusalOfRequest });
@@ -62,6 +66,11 @@ test('the manager refuses a leave, removal or rebalance that would fill a node, 
     const refused = await app.call(method, path);
     t.regex(await refused.text(), /would need about 10\d % of storage.max_memory.*skipSizeCheck=true/, path);
     t.deepEqual([refused.status, asked], [409, []]);
+    const preview = `/topology/preview?node=3&kind=${/remove|rebalance/.exec(path) ?? 'leave'}`;
+    const previewed = await (await app.call('GET', preview)).text();
+    t.regex(previewed, /"status":409.*would need about 10\d % of storage.max_memory/);
+    t.notRegex(previewed, /skipSizeCheck/);
+    t.is((await app.call('GET', `${preview}&skipSizeCheck=true`)).status, 200);
     t.deepEqual([(await app.call(method, `${path}?skipSizeCheck=true`)).status, asked.length], [200, 1]);
   }
   t.is((await managerOf(founded(3)).call('POST', '/nodes/3/leave')).status, 200);
@@ -88,6 +97,13 @@ test('a leave is refused if a node that would get its data does not answer', asy
   Object.assign(app.context.watcher.nodes[0], { state: 'unreachable' });
   const refused = await app.call('POST', '/nodes/3/leave');
   t.regex(await refused.text(), /not known whether the data would fit: node 1 would get data, and does not answer/);
+  t.regex(
+    app.context.events.recent[0].message,
+    /^A script .* could not let node 3 leave: .* node 1 .* does not answer/,
+  );
+  t.like(app.audit, [{ outcome: 'room-unknown' }]);
+  Object.assign(app.context.watcher.nodes[1], { state: 'dead' });
+  t.like(await (await app.call('GET', '/topology/preview?kind=leave&node=2')).json(), { code: 'node-dead' });
   t.is((await app.call('POST', '/nodes/3/leave?skipSizeCheck=true')).status, 200);
 });
 

@@ -30,7 +30,7 @@ test('login accepts an admin key as SECRET, ID:SECRET or URL, and refuses a wron
 
 test('a token is valid at any manager that has the issuing access key, until it expires or that key is replaced', (t) => {
   const token = tokensOf(keys).issue('admin', 'spare', 5000);
-  t.deepEqual(tokensOf(keys).verify(token, 4999), { role: 'admin', name: 'spare', expiresAtMs: 5000 });
+  t.like(tokensOf(keys).verify(token, 4999), { role: 'admin', name: 'spare', expiresAtMs: 5000 });
   const tokens = tokensOf(keys);
   t.is(tokens.verify(token, 4999)?.name, 'spare');
   t.is(tokens.verify(token, 5000), undefined, 'also where it was good before');

@@ -1,7 +1,10 @@
 const TOKEN = 'memdb-token';
 const ROLE = 'memdb-role';
+const APPLICATION = 'memdb-application';
+/** The manager answers every request within this time. */
+const TIMEOUT_MS = 60_000;
 
-/** A failed request. Its message is meant for the user. */
+/** A failed request. Its message is meant for the user. Its status is 0 if no answer has come from the manager. */
 export class ApiFailure extends Error {
   readonly status: number;
 
@@ -24,11 +27,14 @@ export function storedToken(): string | undefined {
 export interface Login {
   readonly token: string;
   readonly role: string;
+  /** Set for the session of an application. */
+  readonly application?: string | undefined;
 }
 
 export function storedLogin(): Login | undefined {
   const token = storedToken();
-  return token === undefined ? undefined : { token, role: sessionStorage.getItem(ROLE) ?? 'admin' };
+  const application = sessionStorage.getItem(APPLICATION) || undefined;
+  return token === undefined ? undefined : { token, role: sessionStorage.getItem(ROLE) ?? 'admin', application };
 }
 
 export function storeLogin(login: Login | undefined): void {
@@ -36,28 +42,56 @@ export function storeLogin(login: Login | undefined): void {
   else {
     sessionStorage.setItem(TOKEN, login.token);
     sessionStorage.setItem(ROLE, login.role);
+    sessionStorage.setItem(APPLICATION, login.application ?? '');
   }
 }
 
-/** Calls the REST API. Throws ApiFailure; status 0 when the manager cannot be reached. */
-export async function call<Answer>(method: string, path: string, body?: object): Promise<Answer> {
-  const token = storedToken();
+/** The window gets this event when a manager has refused the stored token. */
+export const SESSION_ENDED = 'memdb-session-ended';
+
+export function noteRefusedToken(token: string | undefined): void {
+  if (token !== undefined && token === storedToken()) dispatchEvent(new Event(SESSION_ENDED));
+}
+
+/** Calls the REST API. Throws ApiFailure. A request that is sent twice with one idempotency key is applied once. */
+export function call<Answer>(method: string, path: string, body?: object, idempotencyKey?: string): Promise<Answer> {
+  return send(method, path, { body, idempotencyKey });
+}
+
+export interface SendOptions {
+  readonly body?: object | undefined;
+  readonly idempotencyKey?: string | undefined;
+  readonly timeoutMs?: number | undefined;
+  /** Default: the stored one. */
+  readonly token?: string;
+  /** Whether the request goes on when its tab is closed. */
+  readonly keepalive?: boolean;
+}
+
+/** Like `call`, with all options. */
+export async function send<Answer>(method: string, path: string, options: SendOptions): Promise<Answer> {
+  const { body, idempotencyKey, timeoutMs = TIMEOUT_MS, token = storedToken(), keepalive = false } = options;
   const headers: Record<string, string> = {};
   if (token !== undefined) headers.Authorization = `Bearer ${token}`;
   if (body !== undefined) headers['Content-Type'] = 'application/json';
-  // If a browser or proxy sends the request twice, it is still applied only once.
-  if (method !== 'GET') headers['Idempotency-Key'] = crypto.getRandomValues(new Uint32Array(4)).join('-');
-  let response: Response;
-  try {
-    const init = body === undefined ? { method, headers } : { method, headers, body: JSON.stringify(body) };
-    // The URL is relative, since a proxy may serve the page below a path of its own.
-    response = await fetch(`api/v1${path}`, init);
-  } catch {
-    throw new ApiFailure(0, 'The manager does not answer.');
+  if (method !== 'GET')
+    headers['Idempotency-Key'] = idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
+  const doubt = method === 'GET' || path.startsWith('/log') ? '' : ' It may have done this all the same.';
+  const init = { method, headers, keepalive, body: body === undefined ? null : JSON.stringify(body) };
+  // The URL is relative, since a proxy may serve the page below a path of its own.
+  const response = await fetch(`api/v1${path}`, { ...init, signal: AbortSignal.timeout(timeoutMs) }).catch(() => {
+    throw new ApiFailure(0, `The manager does not answer.${doubt}`);
+  });
+  const { ok, status } = response;
+  if (status === 204) return undefined as Answer;
+  const answer = await response.json().catch(() => undefined);
+  if (ok && answer !== undefined) return answer as Answer;
+  if (typeof answer?.code !== 'string' || typeof answer.detail !== 'string') {
+    const proxy = ok ? '' : ` A proxy in front of it reports the HTTP status ${status}.`;
+    throw new ApiFailure(0, `The manager does not answer.${doubt}${proxy}`);
   }
-  const answer = await response.json();
-  if (response.ok) return answer as Answer;
-  throw new ApiFailure(response.status, String(answer.detail));
+  if (answer.code === 'not-authenticated') noteRefusedToken(token);
+  throw new ApiFailure(status, answer.detail);
 }
 
 /** The path of a key in the API. */

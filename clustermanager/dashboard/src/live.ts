@@ -1,18 +1,22 @@
-import { storedToken } from './api.js';
+import { noteRefusedToken, send, storedToken } from './api.js';
 import type { Cluster, ClusterEvent, NodeDocument, Sample } from './documents.js';
 
+/** What the session of an application learns of the cluster. */
+export type ClusterSummary = Pick<Cluster, 'name' | 'health' | 'atMs'>;
+
 export interface LiveListener {
-  onState(cluster: Cluster, nodes: readonly NodeDocument[], sample: Sample | null): void;
+  onSummary?(cluster: ClusterSummary): void;
+  onState?(cluster: Cluster, nodes: readonly NodeDocument[], sample: Sample | null): void;
   /** If `isAll` is true, these events replace all earlier ones. */
-  onEvents(events: readonly ClusterEvent[], isAll: boolean): void;
+  onEvents?(events: readonly ClusterEvent[], isAll: boolean): void;
+  /** Whether the latest state is current. */
   onConnection(isUp: boolean): void;
-  /** The token has expired. */
-  onExpired(): void;
 }
 
 type Message =
   | { readonly type: 'hello'; readonly cursor: string; readonly complete: boolean; readonly events: ClusterEvent[] }
   | { readonly type: 'event'; readonly event: ClusterEvent }
+  | { readonly type: 'health'; readonly cluster: ClusterSummary }
   | {
       readonly type: 'state';
       readonly cluster: Cluster;
@@ -21,6 +25,8 @@ type Message =
     };
 
 const RETRY_MS = 1000;
+/** The manager sends a message every second, or every two while nodes hang. One that hangs itself closes no connection. */
+export const SILENCE_MS = 4000;
 const TOKEN_EXPIRED = 4401;
 
 /** Follows the live feed, and resumes after the last event when it reconnects. Returns a function that stops it. */
@@ -28,39 +34,57 @@ export function follow(listener: LiveListener): () => void {
   let cursor: string | undefined;
   let socket: WebSocket | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
-  let isEnded = false;
+  const token = storedToken();
+  const schedule = (next: () => void, ms: number): void => {
+    clearTimeout(timer);
+    timer = setTimeout(next, ms);
+  };
+  const disconnect = (): void => {
+    clearTimeout(timer);
+    if (socket !== undefined) Object.assign(socket, { onmessage: null, onclose: null }).close();
+  };
+  const reconnect = (): void => {
+    disconnect();
+    listener.onConnection(false);
+    // A refused WebSocket gives no status, so a request finds out whether the session has ended.
+    send('GET', '/applications', { timeoutMs: SILENCE_MS }).catch(() => {});
+    schedule(connect, RETRY_MS);
+  };
   const connect = (): void => {
     const url = new URL(cursor === undefined ? 'live' : `live?after=${cursor}`, location.href);
     url.protocol = url.protocol.replace('http', 'ws');
-    socket = new WebSocket(url, ['memdb.live.v1', `token.${storedToken()}`]);
-    socket.onopen = () => listener.onConnection(true);
-    socket.onmessage = ({ data }) => take(JSON.parse(String(data)) as Message);
-    socket.onclose = ({ code }) => {
-      if (isEnded) return;
+    socket = new WebSocket(url, ['memdb.live.v1', `token.${token}`]);
+    schedule(() => {
       listener.onConnection(false);
-      if (code === TOKEN_EXPIRED) listener.onExpired();
-      else timer = setTimeout(connect, RETRY_MS);
+      // Over a slow link, a handshake may need longer than a message.
+      schedule(reconnect, SILENCE_MS);
+    }, SILENCE_MS);
+    socket.onmessage = ({ data }) => {
+      schedule(reconnect, SILENCE_MS);
+      take(JSON.parse(String(data)) as Message);
     };
+    socket.onclose = ({ code }) => (code === TOKEN_EXPIRED ? noteRefusedToken(token) : reconnect());
   };
   const take = (message: Message): void => {
     switch (message.type) {
       case 'hello':
         cursor = message.cursor;
-        listener.onEvents(message.events, !message.complete);
+        listener.onEvents?.(message.events, !message.complete);
         break;
       case 'event':
         cursor = message.event.cursor;
-        listener.onEvents([message.event], false);
+        listener.onEvents?.([message.event], false);
         break;
       case 'state':
-        listener.onState(message.cluster, message.nodes, message.sample);
+        listener.onState?.(message.cluster, message.nodes, message.sample);
+        listener.onConnection(true);
+        break;
+      case 'health':
+        listener.onSummary?.(message.cluster);
+        listener.onConnection(true);
         break;
     }
   };
   connect();
-  return () => {
-    isEnded = true;
-    if (timer !== undefined) clearTimeout(timer);
-    socket?.close();
-  };
+  return disconnect;
 }

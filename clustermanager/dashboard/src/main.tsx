@@ -1,30 +1,54 @@
 import { render } from 'preact';
-import { useCallback, useState } from 'preact/hooks';
-import { type Login as LoginAnswer, storedLogin, storeLogin } from './api.js';
+import { useEffect, useState } from 'preact/hooks';
+import { type Login as LoginAnswer, SESSION_ENDED, storedLogin, storeLogin } from './api.js';
+import { ApplicationDashboard } from './components/application-dashboard.js';
 import { Dashboard } from './components/dashboard.js';
 import { Login } from './components/login.js';
-import { IsViewer } from './role.js';
+import { Logout } from './components/logout.js';
+import { Session } from './role.js';
 import { useTheme } from './theme.js';
 import '@fontsource-variable/inter/wght.css';
 import 'uplot/dist/uPlot.min.css';
 import './style.css';
 import './application/application.css';
+import './session.css';
 
 /** The whole page: the login, or the dashboard. */
 function App() {
   const [theme, toggleTheme] = useTheme();
   const [login, setLogin] = useState(storedLogin());
-  const change = useCallback((next: LoginAnswer | undefined): void => {
+  // How the last session has ended: by a logout with this token, or by itself.
+  const [ending, setEnding] = useState<{ readonly token: string } | 'refused'>();
+  const change = (next: LoginAnswer | undefined, how?: typeof ending): void => {
     storeLogin(next);
     setLogin(next);
+    setEnding(how);
+  };
+  useEffect(() => {
+    const onEnded = (): void => change(undefined, 'refused');
+    addEventListener(SESSION_ENDED, onEnded);
+    return () => removeEventListener(SESSION_ENDED, onEnded);
   }, []);
-  // Memoized, since the dashboard reconnects its live feed whenever this function changes.
-  const logOut = useCallback(() => change(undefined), [change]);
-  if (login === undefined) return <Login onLogin={change} />;
+  if (login === undefined) {
+    return (
+      <Login onLogin={change}>
+        {ending === 'refused' ? (
+          <p role="status">Your session has ended.</p>
+        ) : (
+          ending && <Logout token={ending.token} />
+        )}
+      </Login>
+    );
+  }
+  const props = { theme, onTheme: toggleTheme, onLogout: () => change(undefined, login) };
   return (
-    <IsViewer.Provider value={login.role === 'viewer'}>
-      <Dashboard theme={theme} onTheme={toggleTheme} onLogout={logOut} />
-    </IsViewer.Provider>
+    <Session.Provider value={login}>
+      {login.application === undefined ? (
+        <Dashboard {...props} />
+      ) : (
+        <ApplicationDashboard {...props} name={login.application} />
+      )}
+    </Session.Provider>
   );
 }
 

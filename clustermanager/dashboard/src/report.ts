@@ -1,5 +1,9 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
-import { call, messageOf } from './api.js';
+import { messageOf, send } from './api.js';
+import { SILENCE_MS } from './live.js';
+
+/** A repeated request is given up after this time, since the next may reach a manager that answers. */
+const REPEATED_TIMEOUT_MS = 15_000;
 
 export interface Report<Answer> {
   /** The latest answer; undefined before the first. */
@@ -24,15 +28,20 @@ export function useReport<Answer>(path: string, everyMs?: number): Report<Answer
   useEffect(() => {
     let isOver = false;
     let timer: ReturnType<typeof setTimeout> | undefined;
+    const fail = (problem: string): void => {
+      if (!isOver)
+        setLoaded((last) => ({ path, round, answer: last?.path === path ? last.answer : undefined, problem }));
+    };
     const load = async (): Promise<void> => {
+      if (everyMs !== undefined)
+        timer = setTimeout(fail, SILENCE_MS, 'The answer is overdue. What is shown may be stale.');
       try {
-        const answer = await call<Answer>('GET', path);
+        const answer = await send<Answer>('GET', path, { timeoutMs: everyMs && REPEATED_TIMEOUT_MS });
         if (!isOver) setLoaded({ path, round, answer, problem: '' });
       } catch (error) {
-        const problem = messageOf(error);
-        if (!isOver)
-          setLoaded((last) => ({ path, round, answer: last?.path === path ? last.answer : undefined, problem }));
+        fail(messageOf(error));
       }
+      clearTimeout(timer);
       repeat();
     };
     const repeat = (): void => {

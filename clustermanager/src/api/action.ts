@@ -36,11 +36,11 @@ export async function runAction(
     const { name, node, fields, act } = typeof given === 'function' ? given() : given;
     try {
       const body = JSON.stringify(await act(options));
-      audit.note(actor, name, 'done', fields, node);
+      audit.note(actor, name, undefined, fields, node);
       return { status: 200, contentType: 'application/json', body, mayRetry: false };
     } catch (error) {
       const failed = problemOf(error);
-      audit.note(actor, name, failed.problem.code, fields, node);
+      audit.note(actor, name, failed.problem, fields, node);
       return failureAnswer(failed);
     }
   };

@@ -2,6 +2,7 @@ import { cors as connectCors } from '@connectrpc/connect';
 import type { HonoRequest } from 'hono';
 import { cors } from 'hono/cors';
 import type { ManagerContext } from '../context.js';
+import { notPermittedError } from '../data/admission.js';
 import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
@@ -12,7 +13,8 @@ import { parseJsonBody } from './data/bodies.js';
 import { addDataRoutes, addGrpcWebRoutes } from './data/data-app.js';
 import { rejectConditionalHeaders } from './data/versions.js';
 import type { Api } from './environment.js';
-import { authenticate, checkUnambiguous, limitBody, rolesOfAdminRoute } from './guards.js';
+import { authenticate, checkUnambiguous, limitBody } from './guards.js';
+import { mayUseRoute } from './route-access.js';
 import { newApi } from './route-parts.js';
 import { registerApplicationData } from './routes/application-data.js';
 import { registerApplications } from './routes/applications.js';
@@ -23,6 +25,7 @@ import { registerInspection } from './routes/inspection.js';
 import { registerKeyBrowser } from './routes/key-browser.js';
 import { registerKeys } from './routes/keys.js';
 import { registerLogin } from './routes/login.js';
+import { registerLogout } from './routes/logout.js';
 import { registerNodes } from './routes/nodes.js';
 import { registerOperations } from './routes/operations.js';
 import { registerReconfigurations } from './routes/reconfigurations.js';
@@ -78,10 +81,15 @@ function createApi(context: ManagerContext): Api {
   const api = newApi();
   const limitValue = limitBody(VALUE_BODY_BYTES_MAX);
   const limitOther = limitBody(BODY_BYTES_MAX);
-  api.use('*', (request, next) => {
+  api.use('*', async (request, next) => {
     const { method, path, raw } = request.req;
     request.header('Cache-Control', 'no-store');
-    if (path !== `${ADMIN_API_PREFIX}/login`) authenticate(request, context, rolesOfAdminRoute(method, path));
+    const ownPath = path.slice(ADMIN_API_PREFIX.length);
+    if (ownPath !== '/login' && ownPath !== '/logout') {
+      await authenticate(request, context);
+      const principal = request.get('principal');
+      if (!mayUseRoute(principal, request.req, ownPath)) throw notPermittedError(principal);
+    }
     checkUnambiguous(request);
     if (method !== 'GET' && method !== 'HEAD') rejectConditionalHeaders(raw.headers);
     return (path.startsWith(`${ADMIN_API_PREFIX}/keys/`) ? limitValue : limitOther)(request, async () => {
@@ -90,6 +98,7 @@ function createApi(context: ManagerContext): Api {
     });
   });
   registerLogin(api, context);
+  registerLogout(api, context);
   registerCluster(api, context);
   registerApplications(api, context);
   registerApplicationData(api, context);

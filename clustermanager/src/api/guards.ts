@@ -1,30 +1,26 @@
 import type { Context, MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
-import type { TokenRole } from '../auth/tokens.js';
+import type { Principal, TokenRole } from '../auth/tokens.js';
 import type { ManagerContext } from '../context.js';
 import { principalOf, rejectIfShuttingDown } from '../data/admission.js';
+import type { Actor } from '../events/audit-log.js';
 import { ApiError, badRequest, throwTruncatedBody } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
 /** Checks the bearer token and that the manager is not stopping, and records the sender for the audit log. */
-export function authenticate(
+export async function authenticate(
   request: Context<ApiEnvironment>,
-  context: Pick<ManagerContext, 'tokens' | 'world' | 'stopping'>,
-  roles: readonly TokenRole[],
-): void {
-  const principal = principalOf(request.req.header('Authorization'), context, roles);
+  context: Pick<ManagerContext, 'sessions' | 'watcher' | 'stopping'>,
+  roles?: readonly TokenRole[],
+): Promise<void> {
+  const principal = await principalOf(request.req.header('Authorization'), context, roles);
   rejectIfShuttingDown(context);
   request.set('principal', principal);
-  request.set('actor', { name: principal.name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
+  request.set('actor', actorOf(request, principal));
 }
 
-/** The routes below `/api/v1` that a viewer may GET. None shows a stored value. */
-const VIEWER_PATHS =
-  /^\/api\/v1\/(?:cluster|ring|applications|databases|metrics\/summary|events|usage|activity|slow-requests|connections|nodes(?:\/[^/]+)?)$/;
-
-/** The roles that may send a request to the admin API. A route is closed to viewers unless it is listed. */
-export function rolesOfAdminRoute(method: string, path: string): readonly TokenRole[] {
-  return (method === 'GET' || method === 'HEAD') && VIEWER_PATHS.test(path) ? ['admin', 'viewer'] : ['admin'];
+export function actorOf({ env }: Context<ApiEnvironment>, { name }: Pick<Principal, 'name'>): Actor {
+  return { name, address: env?.incoming?.socket.remoteAddress ?? '' };
 }
 
 /** Matches a `.` or `..` path segment, also percent-encoded. URL parsers remove those, which would alter a key. */

@@ -1,8 +1,11 @@
-import { createHmac, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, randomInt, timingSafeEqual } from 'node:crypto';
 import type { ClientKey, ManagerAccess } from '../options.js';
 
 /** The role of a bearer token: `admin` opens all routes, `client` the data routes, `viewer` the state of the cluster. */
 export type TokenRole = 'admin' | 'client' | 'viewer';
+
+/** What a login gives. The token of an `application` is one of the role `client` that also opens that application's page. */
+export type LoginRole = TokenRole | 'application';
 
 /** The person or program that a bearer token stands for. */
 export interface Principal {
@@ -13,6 +16,10 @@ export interface Principal {
   readonly clientKeyId?: string;
   /** Set for the key of an application, and the same for all its secrets. */
   readonly owner?: string;
+  /** The application whose part of the admin API the token opens. */
+  readonly application?: string;
+  /** Names the login that has issued the token, and does not reveal the token; undefined for a static token. */
+  readonly sessionId?: string;
   /** When the token expires, in Unix milliseconds; undefined for the static token from the settings. */
   readonly expiresAtMs: number | undefined;
 }
@@ -39,6 +46,9 @@ export function tokenSourcesOf({
   ];
 }
 
+/** The name of whoever sends a static token. */
+export const FIXED_TOKEN_NAME = 'configured-token';
+const LOGIN_ROLES: readonly LoginRole[] = ['admin', 'client', 'viewer', 'application'];
 const VERIFIED_TOKEN_CACHE_MAX = 4096;
 const TOKEN_PREFIX = 'mdb1';
 /** HMAC label for deriving the token signing key from an access key, so that the access key never signs directly. */
@@ -60,7 +70,8 @@ export class Tokens {
   }
 
   /** The access keys that may log in with the given role. */
-  keys(role: TokenRole): readonly ClientKey[] {
+  keys(role: LoginRole): readonly ClientKey[] {
+    if (role === 'application') return this.keys('client').filter(({ application }) => application !== undefined);
     return this.#sources.find((source) => source.role === role)?.keys ?? [];
   }
 
@@ -81,12 +92,12 @@ export class Tokens {
     );
   }
 
-  issue(role: TokenRole, keyId: string, expiresAtMs: number): string {
+  issue(role: LoginRole, keyId: string, expiresAtMs: number): string {
     const signer = this.#signers.get(signerName(role, keyId));
     if (signer === undefined) throw new Error(`there is no ${role} key ${keyId}`);
-    // Admin tokens carry no role, so that managers from before roles existed accept them.
-    const claims = role === 'admin' ? [keyId, expiresAtMs] : [keyId, expiresAtMs, role];
-    const body = Buffer.from(JSON.stringify(claims)).toString('base64url');
+    // Random decimals keep two logins of one millisecond apart. Managers of 0.8.0 would refuse a further claim.
+    const expiry = `${Math.floor(expiresAtMs)}.0${randomInt(2 ** 47)}`;
+    const body = Buffer.from(`[${JSON.stringify(keyId)},${expiry},"${role}"]`).toString('base64url');
     return `${TOKEN_PREFIX}.${body}.${sign(signer, body)}`;
   }
 
@@ -104,21 +115,34 @@ export class Tokens {
   #verifySignature(token: string): Principal | undefined {
     const given = digest(token);
     const configured = this.#configured.find((one) => timingSafeEqual(given, one.digest));
-    if (configured !== undefined) return { role: configured.role, name: 'configured-token', expiresAtMs: undefined };
+    if (configured !== undefined) return { role: configured.role, name: FIXED_TOKEN_NAME, expiresAtMs: undefined };
     const [prefix, body, signature, ...rest] = token.split('.');
     if (prefix !== TOKEN_PREFIX || body === undefined || signature === undefined || rest.length > 0) return undefined;
     const claims = parseClaims(body);
     const signer = claims && this.#signers.get(signerName(claims.role, claims.name));
     if (claims === undefined || signer === undefined) return undefined;
     if (!timingSafeEqual(digest(signature), digest(sign(signer, body)))) return undefined;
-    const owner = this.keys(claims.role).find(({ id }) => id === claims.name)?.owner;
-    return owner === undefined ? claims : { ...claims, owner };
+    const { name, role, expiresAtMs } = claims;
+    const key = this.keys(role).find(({ id }) => id === name);
+    if (key === undefined) return undefined;
+    const session = { name, expiresAtMs, sessionId: createHash('sha256').update(token).digest('base64url') };
+    if (role === 'admin' || role === 'viewer') return { ...session, role };
+    return {
+      ...{ ...session, role: 'client', clientKeyId: name },
+      ...(key.owner !== undefined && { owner: key.owner }),
+      ...(role === 'application' && { application: key.application as string }),
+    };
   }
 }
 
+/** Whether a token says that it is of an application's session. That may be a lie. */
+export function claimsApplication(token = ''): boolean {
+  return parseClaims(token.split('.')[1] ?? '')?.role === 'application';
+}
+
 /** The map key for a signing secret. It includes the role, because access keys of different roles may share an id. */
-function signerName(role: TokenRole, keyId: string): string {
-  return `${role} ${keyId}`;
+function signerName(role: LoginRole, keyId: string): string {
+  return `${role === 'application' ? 'client' : role} ${keyId}`;
 }
 
 function sign(key: Buffer, body: string): string {
@@ -130,15 +154,20 @@ function digest(text: string): Buffer {
   return createHmac('sha256', KEY_DERIVATION_LABEL).update(text).digest();
 }
 
-function parseClaims(body: string): (Principal & { readonly expiresAtMs: number }) | undefined {
+interface Claims {
+  readonly name: string;
+  readonly expiresAtMs: number;
+  readonly role: LoginRole;
+}
+
+function parseClaims(body: string): Claims | undefined {
   try {
     const claims: unknown = JSON.parse(Buffer.from(body, 'base64url').toString());
     if (!Array.isArray(claims) || claims.length > 3) return undefined;
-    const [name, expiresAtMs, role = 'admin'] = claims as unknown[];
-    const isWellFormed = typeof name === 'string' && typeof expiresAtMs === 'number';
-    if (!isWellFormed) return undefined;
-    if (role === 'client') return { role, name, clientKeyId: name, expiresAtMs };
-    return role === 'admin' || role === 'viewer' ? { role, name, expiresAtMs } : undefined;
+    const [name, expiresAtMs, claimed = 'admin'] = claims as unknown[];
+    const role = LOGIN_ROLES.find((one) => one === claimed);
+    const isWellFormed = typeof name === 'string' && typeof expiresAtMs === 'number' && role !== undefined;
+    return isWellFormed ? { name, role, expiresAtMs: Math.floor(expiresAtMs) } : undefined;
   } catch {
     return undefined;
   }

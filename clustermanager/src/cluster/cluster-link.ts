@@ -1,4 +1,5 @@
 import { type Client, connect, MemDbError } from '@memdb/client';
+import { INSPECTS } from '@memdb/client/tools';
 import type { ManagerOptions, SharedKey } from '../options.js';
 import { type World, waitFor } from '../platform/world.js';
 
@@ -110,7 +111,8 @@ export class ClusterLink {
     const { seeds, nodeTls, role, onConnected } = this.#options;
     const [key] = this.#keys;
     const options = { connectTimeoutMs: CONNECT_TIMEOUT_MS, timeoutMs: OPERATION_TIMEOUT_MS, tls: nodeTls ?? false };
-    const client = key && (await connect({ seeds, key, role, ...options }).catch((error) => this.#onError(error)));
+    const target = { seeds, role, ...options, ...(role === 'admin' && { [INSPECTS]: true }) };
+    const client = key && (await connect({ ...target, key }).catch((error) => this.#onError(error)));
     if (client && !this.#isClosed && isSameKey(key, this.#keys[0])) {
       this.#client = client;
       client.on('error', (error) => this.#onError(error));

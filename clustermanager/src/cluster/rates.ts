@@ -17,8 +17,17 @@ export interface Sample {
   readonly failures: Readonly<Record<string, number>>;
   /** Latency percentiles in seconds, by kind of operation. Kinds without recent measurements are left out. */
   readonly latency: Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
-  /** Operations per second of each node, by node number. */
-  readonly nodes: Readonly<Record<number, { readonly operations: number }>>;
+  /** Operations per second and memory of each node, by node number. */
+  readonly nodes: Readonly<Record<number, NodeSample>>;
+}
+
+interface NodeMemory {
+  readonly accountedBytes?: number | undefined;
+  readonly residentBytes?: number | undefined;
+}
+
+interface NodeSample extends NodeMemory {
+  readonly operations: number;
 }
 
 interface MetricsSnapshot {
@@ -53,10 +62,10 @@ export class Rates {
   }
 
   /** Adds a sample from the metrics of the nodes that answered, keyed by node number. */
-  add(atMs: number, readings: ReadonlyMap<number, NodeMetrics>): void {
+  add(atMs: number, readings: ReadonlyMap<number, NodeMetrics>, memory?: ReadonlyMap<number, NodeMemory>): void {
     const operations: Record<string, number> = {};
     const failures: Record<string, number> = {};
-    const nodes: Record<number, { operations: number }> = {};
+    const nodes: Record<number, NodeSample> = {};
     const counted = new Map<string, number[]>();
     for (const [number, metrics] of readings) {
       const last = this.#last.get(number);
@@ -75,7 +84,7 @@ export class Rates {
         operations[kind] = (operations[kind] ?? 0) + rate;
         total += rate;
       }
-      nodes[number] = { operations: total };
+      nodes[number] = { operations: total, ...memory?.get(number) };
       this.#bounds = metrics.bounds;
       for (const [name, counts] of Object.entries(metrics.histograms)) {
         const kind = LATENCY_METRIC_PATTERN.exec(name)?.[1];

@@ -119,7 +119,13 @@ export class Watcher {
       this.#updateNodeViews(answers);
       const metrics = new Map<number, NodeMetrics>();
       for (const [number, answer] of answers) if (answer.kind === 'answered') metrics.set(number, answer.metrics);
-      this.rates.add(world.wallMs(), metrics);
+      const memory = this.nodes.map(({ number, status }) => {
+        return [
+          number,
+          { accountedBytes: status?.storage?.accountedBytes, residentBytes: status?.residentBytes },
+        ] as const;
+      });
+      this.rates.add(world.wallMs(), metrics, new Map(memory));
     } else {
       const reason = `This manager cannot connect to it: ${link.lastError}.`;
       this.#updateNodeViews(new Map(this.nodes.map(({ number }) => [number, { kind: 'silent', reason }])));

@@ -66,9 +66,9 @@ export async function* streamWatchBatches(
 }
 
 /** The error that must end a watch; undefined while it may continue. */
-function terminationErrorOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
+function terminationErrorOf({ stopping, sessions }: DataContext, token: string | undefined): ApiError | undefined {
   if (stopping.aborted) return watchShutdownError();
-  if (tokens.verify(token, world.wallMs()) !== undefined) return undefined;
+  if (sessions.current(token) !== undefined) return undefined;
   return new ApiError(401, 'not-authenticated', 'The bearer token has expired or was revoked; go on with a new one.');
 }
 

@@ -1,5 +1,7 @@
 import { APPLICATION_NAME } from '@memdb/protocol';
+import { FIXED_TOKEN_NAME } from '../auth/tokens.js';
 import type { LogFields, ManagerTelemetry } from '../options.js';
+import { describeAction, type Failure } from './action-texts.js';
 import type { EventLog } from './event-log.js';
 
 /** The person or program that sent a request. */
@@ -20,25 +22,32 @@ export class AuditLog {
     this.#events = events;
   }
 
-  /** Records an action in the audit log. `outcome` is `done`, or the error code if the action failed. */
-  note(actor: Actor, action: string, outcome: string, fields: LogFields = {}, node?: number): void {
-    this.#telemetry.log(outcome === 'done' ? 'info' : 'warn', 'audit', {
-      ...{ actor: actor.name, from: actor.address, action, outcome },
-      ...(node === undefined ? {} : { node }),
-      ...fields,
-    });
-    if (action === 'login') {
-      const isIn = outcome === 'done';
-      const from = actor.address === '' ? '' : ` from ${actor.address}`;
-      const message = isIn ? `${actor.name} logged in.` : `A login${from} was refused: ${outcome}.`;
-      this.#events.add('login', isIn ? 'info' : 'warning', message);
-      return;
-    }
-    const { application } = fields;
-    const owner = typeof application === 'string' && APPLICATION_NAME.test(application) ? ` (${application})` : '';
-    const target = node === undefined ? owner : ` node ${node}`;
-    const severity = outcome === 'done' ? 'warning' : 'info';
-    const ending = outcome === 'done' ? '' : `: ${outcome}`;
-    this.#events.add('action', severity, `${actor.name} asked for ${action}${target}${ending}.`, node);
+  /** Records a login or a logout. */
+  noteSession(actor: Actor, action: 'login' | 'logout'): void {
+    this.#log(actor, action, 'done');
+    this.#events.add(action, 'info', `${actor.name} logged ${action === 'login' ? 'in' : 'out'}.`);
   }
+
+  noteWrongKey(address: string): void {
+    this.#log({ name: 'somebody', address }, 'login', 'wrong-key');
+    this.#events.add('login', 'warning', `A login${address && ` from ${address}`} was refused: the key was wrong.`);
+  }
+
+  /** Records an action, which has worked unless it has a `failure`. */
+  note(actor: Actor, action: string, failure: Failure | undefined, fields: LogFields = {}, node?: number): void {
+    this.#log(actor, action, failure?.code ?? 'done', { ...(node === undefined ? {} : { node }), ...fields });
+    const { text, isGrave } = describeAction(action, targetOf(fields, node), failure);
+    const who = actor.name === FIXED_TOKEN_NAME ? 'A script with the fixed token' : actor.name;
+    this.#events.add('action', isGrave ? 'warning' : 'info', `${who} ${text}`, node);
+  }
+
+  #log({ name: actor, address: from }: Actor, action: string, outcome: string, fields: LogFields = {}): void {
+    this.#telemetry.log(outcome === 'done' ? 'info' : 'warn', 'audit', { actor, from, action, outcome, ...fields });
+  }
+}
+
+function targetOf({ application }: LogFields, node: number | undefined): string {
+  if (node !== undefined) return `node ${node}`;
+  if (application === undefined) return 'the cluster';
+  return APPLICATION_NAME.test(`${application}`) ? `the application ${application}` : 'an application';
 }

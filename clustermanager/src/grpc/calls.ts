@@ -78,7 +78,7 @@ function withAuthAndSizeLimit(handler: UniversalHandler, context: DataContext): 
     // The checks run while the body is read, since Connect then reports their errors in the caller's protocol.
     async function* body(): AsyncGenerator<Uint8Array> {
       try {
-        caller.principal = principalOf(authorization, context, ['client', 'admin']);
+        caller.principal = await principalOf(authorization, context, ['client', 'admin']);
         rejectIfShuttingDown(context);
         // Not `for await`, which would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();

@@ -1,8 +1,9 @@
 import { type WebSocket, WebSocketServer } from 'ws';
-import { bearerToken, protocolTokens, type TokenRole } from '../auth/tokens.js';
+import { bearerToken, type Principal, protocolTokens } from '../auth/tokens.js';
 import { describeCluster, describeNodes } from '../cluster/describe.js';
 import type { ManagerContext } from '../context.js';
-import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';
+import { reportUnexpected } from '../events/unexpected-errors.js';
+import { APPLICATION_VIEWERS_MAX, VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';
 import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js';
 
 /** The WebSocket subprotocol of the live feed. A client may also offer a second one, only to carry its token. */
@@ -17,12 +18,16 @@ interface Viewer {
   readonly heardAtMs: number;
   /** The bearer token with which the viewer connected. */
   readonly token: string;
+  /** Set for the session of an application. */
+  readonly application: string | undefined;
 }
 
 /**
  * The WebSocket `/live`: events as they happen, and the state of cluster and nodes each second. A viewer names the last
  * event that it saw (`?after=CURSOR`) and gets the later ones, or learns that some are lost. A viewer that reads too
  * slowly is dropped, and can reconnect with its cursor.
+ *
+ * The session of an application gets no events, and of the state only the cluster's name and health.
  */
 export class LiveFeed {
   readonly #context: ManagerContext;
@@ -39,7 +44,9 @@ export class LiveFeed {
       perMessageDeflate: false,
       handleProtocols: () => PROTOCOL,
     });
-    this.#stopListening = context.events.listen((event) => this.#send(this.#viewers.keys(), { type: 'event', event }));
+    this.#stopListening = context.events.listen((event) =>
+      this.#send(this.#viewersOf(undefined), { type: 'event', event }),
+    );
   }
 
   get viewers(): number {
@@ -57,27 +64,30 @@ export class LiveFeed {
     const url = URL.canParse(target, DUMMY_BASE_URL) ? new URL(target, DUMMY_BASE_URL) : undefined;
     if (url === undefined) rejectUpgrade(socket, '400 Bad Request');
     else if (url.pathname !== PATH && url.pathname !== `/api/v1${PATH}`) rejectUpgrade(socket, '404 Not Found');
-    else if (this.viewers >= VIEWERS_MAX) rejectUpgrade(socket, '503 Service Unavailable');
     else {
-      const token = this.#validToken(request);
-      if (token === undefined) rejectUpgrade(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
-      else if (!this.#opensFeed(token)) rejectUpgrade(socket, '403 Forbidden');
-      else {
-        const after = url.searchParams.get('after');
-        this.#server.handleUpgrade(request, socket, head, (viewer) => this.#addViewer(viewer, token, after));
-      }
+      this.#admit(request, socket, head, url.searchParams.get('after')).catch((error: unknown) => {
+        socket.destroy();
+        reportUnexpected(error);
+      });
     }
   }
 
   /** Called after each poll: drops silent or unauthorized viewers, and sends the others the cluster's state. */
   tick(): void {
+    this.dropUnauthorized();
     const nowMs = this.#context.world.monotonicMs();
-    for (const [viewer, { heardAtMs, token }] of this.#viewers) {
-      if (!this.#opensFeed(token)) viewer.close(TOKEN_EXPIRED, 'the token has expired or was revoked');
-      else if (nowMs - heardAtMs > VIEWER_SILENCE_MS) viewer.terminate();
+    for (const [viewer, { heardAtMs }] of this.#viewers) {
+      if (nowMs - heardAtMs > VIEWER_SILENCE_MS) viewer.terminate();
       else viewer.ping();
     }
-    if (this.viewers > 0) this.#send(this.#viewers.keys(), this.#buildStateMessage());
+    if (this.viewers > 0) this.#sendState([...this.#viewers.keys()]);
+  }
+
+  dropUnauthorized(): void {
+    for (const [viewer, { token }] of this.#viewers) {
+      if (this.#context.sessions.current(token) === undefined)
+        viewer.close(TOKEN_EXPIRED, 'the token has expired or was revoked');
+    }
   }
 
   close(): void {
@@ -86,25 +96,28 @@ export class LiveFeed {
     this.#server.close();
   }
 
-  #validToken(request: UpgradeRequest): string | undefined {
+  async #admit(request: UpgradeRequest, socket: UpgradeSocket, head: Buffer, after: string | null): Promise<void> {
+    const { sessions } = this.#context;
     const { authorization, 'sec-websocket-protocol': protocols } = request.headers;
-    const offered = [...protocolTokens(protocols), bearerToken(authorization)];
-    return offered.find((token) => this.#roleOf(token) !== undefined);
+    const token = [...protocolTokens(protocols), bearerToken(authorization)].find((one) => sessions.current(one));
+    const principal = await sessions.admit(token);
+    if (token === undefined || principal === undefined)
+      return rejectUpgrade(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
+    const { role, application } = principal;
+    if (role === 'client' && application === undefined) return rejectUpgrade(socket, '403 Forbidden');
+    if (this.#viewersOf(application).length >= (application === undefined ? VIEWERS_MAX : APPLICATION_VIEWERS_MAX))
+      return rejectUpgrade(socket, '503 Service Unavailable');
+    this.#server.handleUpgrade(request, socket, head, (viewer) => this.#addViewer(viewer, token, principal, after));
   }
 
-  #opensFeed(token: string): boolean {
-    const role = this.#roleOf(token);
-    return role === 'admin' || role === 'viewer';
+  /** The sessions of an application, or with undefined the viewers who see the whole cluster. */
+  #viewersOf(wanted: string | undefined): WebSocket[] {
+    return [...this.#viewers].flatMap(([viewer, { application }]) => (application === wanted ? [viewer] : []));
   }
 
-  #roleOf(token: string | undefined): TokenRole | undefined {
-    const { tokens, world } = this.#context;
-    return tokens.verify(token, world.wallMs())?.role;
-  }
-
-  #addViewer(viewer: WebSocket, token: string, after: string | null): void {
+  #addViewer(viewer: WebSocket, token: string, { application }: Principal, after: string | null): void {
     const { world, events } = this.#context;
-    const facts = { heardAtMs: world.monotonicMs(), token };
+    const facts = { heardAtMs: world.monotonicMs(), token, application };
     this.#viewers.set(viewer, facts);
     const heard = (): void => {
       facts.heardAtMs = world.monotonicMs();
@@ -113,21 +126,25 @@ export class LiveFeed {
     viewer.on('message', heard);
     viewer.on('close', () => this.#viewers.delete(viewer));
     viewer.on('error', () => viewer.terminate());
-    const missed = after === null ? undefined : events.after(after);
-    const complete = missed !== undefined;
-    this.#send([viewer], { type: 'hello', cursor: events.cursor, complete, events: missed ?? events.recent });
-    this.#send([viewer], this.#buildStateMessage());
+    if (application === undefined) {
+      const missed = after === null ? undefined : events.after(after);
+      const complete = missed !== undefined;
+      this.#send([viewer], { type: 'hello', cursor: events.cursor, complete, events: missed ?? events.recent });
+    }
+    this.#sendState([viewer]);
   }
 
-  #buildStateMessage(): object {
+  #sendState(viewers: readonly WebSocket[]): void {
     const { options, watcher, link, world } = this.#context;
     const nowMs = world.wallMs();
-    return {
-      type: 'state',
-      cluster: describeCluster(watcher, { name: options.clusterName, lastError: link.lastError, nowMs }),
-      nodes: describeNodes(watcher, nowMs),
-      sample: watcher.rates.latest ?? null,
-    };
+    const cluster = describeCluster(watcher, { name: options.clusterName, lastError: link.lastError, nowMs });
+    const seesAll = (viewer: WebSocket): boolean => this.#viewers.get(viewer)?.application === undefined;
+    const [nodes, sample] = [describeNodes(watcher, nowMs), watcher.rates.latest ?? null];
+    this.#send(viewers.filter(seesAll), { type: 'state', cluster, nodes, sample });
+    this.#send(
+      viewers.filter((viewer) => !seesAll(viewer)),
+      { type: 'health', cluster: { name: cluster.name, health: cluster.health, atMs: nowMs } },
+    );
   }
 
   #send(viewers: Iterable<WebSocket>, message: object): void {

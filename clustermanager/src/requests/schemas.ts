@@ -10,7 +10,7 @@ const loginKeySchema = z.string().min(1).max(1024).optional();
 
 export const loginSchema = strictObjectSchema({
   adminKey: loginKeySchema.describe(
-    'SECRET, ID:SECRET, or the memdb:// URL, of a key of role admin or viewer as `memdb keygen` made it',
+    'SECRET, ID:SECRET, or the memdb:// URL, of a key of role admin or viewer, or of an application',
   ),
   clientKey: loginKeySchema.describe(
     'the same of a key of role client: the token opens data alone, with the rights of the key',
@@ -18,8 +18,11 @@ export const loginSchema = strictObjectSchema({
   viewerKey: loginKeySchema.describe(
     'the same of a key of role viewer: the token opens the state of the cluster alone',
   ),
+  applicationKey: loginKeySchema.describe(
+    "the same of an application: the token opens that application's data and reports alone",
+  ),
 }).refine((keys) => Object.values(keys).filter((key) => key !== undefined).length === 1, {
-  message: 'give adminKey or clientKey or viewerKey, one of them',
+  message: 'give adminKey or clientKey or viewerKey or applicationKey, one of them',
 });
 
 export const tokenSchema = z
@@ -27,7 +30,8 @@ export const tokenSchema = z
     token: z.string().describe('to be sent as Authorization: Bearer TOKEN'),
     expiresAtMs: unixTimeSchema,
     name: z.string().describe('id of the key'),
-    role: z.enum(['admin', 'client', 'viewer']).describe('role of the key'),
+    role: z.enum(['admin', 'client', 'viewer', 'application']).describe('role of the key'),
+    application: z.string().optional().describe('its name, with the role application'),
   })
   .openapi('Token');
 
@@ -460,7 +464,14 @@ export const sampleSchema = z
     latency: z
       .record(z.string(), z.object({ p50: z.number(), p99: z.number() }))
       .describe('seconds, by kind, of the last 10 seconds; measured on a sample of the operations'),
-    nodes: z.record(z.string(), z.object({ operations: z.number() })),
+    nodes: z.record(
+      z.string(),
+      z.object({
+        operations: z.number(),
+        accountedBytes: z.number().optional().describe('what its data takes'),
+        residentBytes: z.number().optional(),
+      }),
+    ),
   })
   .openapi('Sample');
 
@@ -502,6 +513,7 @@ export const previewQuery = strictObjectSchema({
   node: z.string().optional().describe('number or UUID'),
   weight: z.coerce.number().min(0).max(655).optional(),
   replicas: z.coerce.number().int().min(1).max(7).optional(),
+  ...roomQuery.shape,
 });
 
 const conflictVersionSchema = z.object({ ...valueSchema.shape, found: z.boolean(), stamp: stampSchema });

@@ -21,7 +21,8 @@ export function peakPreview(peak: Peak): string {
 
 /** Throws `CliError` unless the peak fits, or the operator has said to go on. */
 export function requireRoom(peak: Peak | undefined, { skipSizeCheck }: RoomOptions): void {
-  if (skipSizeCheck !== true) throwRefusal(roomRefusal(peak, OVERRIDE));
+  const refusal = skipSizeCheck === true ? undefined : roomRefusal(peak, OVERRIDE);
+  if (refusal !== undefined) throw new CliError('memory-full', ExitCode.failed, refusal);
 }
 
 /** The same for requests, as the cluster is now. */
@@ -34,9 +35,6 @@ export async function requireRoomFor(
   const reports = await fetchNodeReports(client, await client.admin.topology(), timeout);
   const [newest] = [...reports].sort(([, one], [, other]) => (other?.epoch ?? -1) - (one?.epoch ?? -1));
   const topology = await client.admin.topology(newest[1] && newest[0]);
-  throwRefusal(roomRefusalOfRequests(topology, requests, reports, OVERRIDE));
-}
-
-function throwRefusal(refusal: string | undefined): void {
-  if (refusal !== undefined) throw new CliError('memory-full', ExitCode.failed, refusal);
+  const refusal = roomRefusalOfRequests(topology, requests, reports, OVERRIDE);
+  if (refusal !== undefined) throw new CliError(refusal.code, ExitCode.failed, refusal.message);
 }

@@ -2,6 +2,7 @@ import './unexpected-errors.js';
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
+import { Sessions } from '@memdb/clustermanager/parts/auth/sessions.js';
 import { Tokens, tokenSourcesOf } from '@memdb/clustermanager/parts/auth/tokens.js';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
@@ -111,8 +112,10 @@ export function managerApp(
   const stop = new AbortController();
   setMaxListeners(0, stop.signal);
   const events = new EventLog('run', () => world.wallMs());
+  const tokens = new Tokens(tokenSourcesOf(options));
   const context = {
-    ...{ options, world, events, watcher, link },
+    ...{ options, world, events, watcher, link, tokens },
+    inspector: link,
     data: hasClientKey ? link : { hasKey: false },
     keyLinks: {
       hasKeys: hasClientKey,
@@ -121,7 +124,7 @@ export function managerApp(
     },
     readiness: { reason: () => 'no node has answered yet' },
     stopping: stop.signal,
-    tokens: new Tokens(tokenSourcesOf(options)),
+    sessions: new Sessions({ tokens, db: async () => records, world: world as World, onEnded: () => {} }),
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
     keyedAdds: new KeyedAdds(() => records, world as World),
@@ -159,7 +162,7 @@ export function managerApp(
   };
 }
 
-/** As much of a client as the records of idempotency keys need. */
+/** As much of a client as the records of idempotency keys and logouts need. */
 function recordsInMemory(): Client {
   const texts = new Map<string, string | undefined>();
   const stamp = { counter: 1, node: 1 };

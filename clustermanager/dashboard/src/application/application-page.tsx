@@ -6,7 +6,7 @@ import type { Activity, Application, Applications, Connections, Databases } from
 import { showBytes, showCount, showRate, showSeconds, showShare } from '../format.js';
 import { LIMIT_TONES } from '../limits.js';
 import { type Report, useReport } from '../report.js';
-import { useIsAdmin } from '../role.js';
+import { useCanEdit, useOwnApplication } from '../role.js';
 import { APPLICATION_TABS, type ApplicationRoute, addressOf } from '../route.js';
 import type { Theme } from '../theme.js';
 import { ActivityTab, useLoadHistory } from './activity-tab.js';
@@ -33,10 +33,14 @@ export function ApplicationPage({ route, theme }: PageProps) {
   return (
     <>
       <div class="application-head">
-        <a class="link" href={addressOf({ view: 'applications' })}>
-          Applications
-        </a>
-        <span class="muted">/</span>
+        {useOwnApplication() === undefined && (
+          <>
+            <a class="link" href={addressOf({ view: 'applications' })}>
+              Applications
+            </a>
+            <span class="muted">/</span>
+          </>
+        )}
         <h1>{route.name}</h1>
         {application && (
           <span class={`chip ${application.state === 'active' ? 'good' : 'warning'}`}>{application.state}</span>
@@ -59,7 +63,8 @@ function Page({ route, theme, application }: PageProps & { readonly application:
   const databases = useReport<Databases>('/databases', REFRESH_MS).answer?.databases.filter(
     (one) => one.application === name,
   );
-  const tabs = useIsAdmin() ? APPLICATION_TABS : (['activity', 'connections'] as const);
+  const tabs = useCanEdit() ? APPLICATION_TABS : (['activity', 'connections'] as const);
+  const isOwn = useOwnApplication() !== undefined;
   const tab = tabs.find((one) => one === route.tab) ?? tabs[0];
   return (
     <>
@@ -67,9 +72,13 @@ function Page({ route, theme, application }: PageProps & { readonly application:
         <p class={`notice ${LIMIT_TONES[limitState]}`} role="status">
           <span class="notice-text">
             {name} {LIMIT_NOTICES[limitState]} writes that do not fit. Delete data, or{' '}
-            <a class="link" href={addressOf({ view: 'applications' })}>
-              raise the limit
-            </a>
+            {isOwn ? (
+              'ask an administrator for a higher limit'
+            ) : (
+              <a class="link" href={addressOf({ view: 'applications' })}>
+                raise the limit
+              </a>
+            )}
             .
           </span>
         </p>

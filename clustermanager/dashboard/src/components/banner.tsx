@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { call, messageOf } from '../api.js';
 import type { Cluster } from '../documents.js';
-import { showBytes } from '../format.js';
+import { showBytes, showMoment } from '../format.js';
 import { HEALTH } from '../health.js';
 import { useIsAdmin } from '../role.js';
 import { ConfirmDialog } from './confirm-dialog.js';
@@ -12,13 +12,7 @@ type Pending = NonNullable<Cluster['pending']>;
 
 /** Shows the problems of the cluster, and the pending reconfiguration. */
 export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefined; readonly isUp: boolean }) {
-  if (!isUp) {
-    return (
-      <Notice kind="critical" title="The manager does not answer">
-        What is shown is from before.
-      </Notice>
-    );
-  }
+  if (!isUp) return <StaleNotice atMs={cluster?.atMs} />;
   if (cluster === undefined) return null;
   const { health, reasons, warnings, pending } = cluster;
   return (
@@ -35,6 +29,18 @@ export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefine
       )}
       {pending === null ? null : <Change pending={pending} />}
     </>
+  );
+}
+
+/** Says that the page is no longer updated. The style sheet greys out all that follows it. */
+export function StaleNotice({ atMs }: { readonly atMs: number | undefined }) {
+  return (
+    <section class="notice critical stale" role="alert">
+      <strong>The manager does not answer</strong>
+      <div class="notice-text">
+        {atMs === undefined ? '' : `What is shown is stale: it is from ${showMoment(atMs)}. `}This page keeps trying.
+      </div>
+    </section>
   );
 }
 

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { ApiFailure, call } from '../api.js';
+import { call } from '../api.js';
 import { ApplicationPage } from '../application/application-page.js';
 import type { Applications, Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
 import { follow } from '../live.js';
@@ -52,17 +52,8 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
   const isAdmin = useIsAdmin();
 
   useEffect(() => {
-    const expired = (error: unknown): void => {
-      if (error instanceof ApiFailure && error.status === 401) onLogout();
-    };
-    call<{ samples: Sample[] }>('GET', '/metrics/summary').then(({ samples: past }) => setSamples(past), expired);
     return follow({
-      onConnection: (up) => {
-        setIsUp(up);
-        // A refused WebSocket gives no status, so a request finds out whether the token has expired.
-        if (!up) call('GET', '/cluster').catch(expired);
-      },
-      onExpired: onLogout,
+      onConnection: setIsUp,
       onEvents: (fresh, isAll) =>
         setEvents((known) =>
           [...fresh]
@@ -76,17 +67,25 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
         if (sample !== null) setSamples((known) => withSample(known, sample));
       },
     });
-  }, [onLogout]);
+  }, []);
+
+  useEffect(() => {
+    if (!isUp) return;
+    call<{ samples: Sample[] }>('GET', '/metrics/summary').then(
+      ({ samples: past }) => setSamples(past),
+      () => {},
+    );
+  }, [isUp]);
 
   const epoch = cluster?.epoch ?? 0;
   useEffect(() => {
-    if (epoch === 0) return;
+    if (epoch === 0 || !isUp) return;
     call<Ring>('GET', '/ring').then(setRing, () => {});
     call<Applications>('GET', '/applications').then(
       (answer) => setApplications(answer.applications),
       () => {},
     );
-  }, [epoch]);
+  }, [epoch, isUp]);
 
   const states = useMemo(() => new Map(nodes.map(({ number, state }) => [number, state])), [nodes]);
   const colors = useMemo(() => nodeColors(nodes), [nodes]);

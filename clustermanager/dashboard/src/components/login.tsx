@@ -1,10 +1,17 @@
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { call, type Login as LoginAnswer, messageOf } from '../api.js';
 import { Logo } from './logo.js';
 import { Problem } from './problem.js';
 
-/** Asks for a key of role admin or viewer. */
-export function Login({ onLogin }: { readonly onLogin: (login: LoginAnswer) => void }) {
+interface LoginProps {
+  readonly onLogin: (login: LoginAnswer) => void;
+  /** Says how the last session has ended. */
+  readonly children: ComponentChildren;
+}
+
+/** Asks for a key of role admin or viewer, or for the secret of an application. */
+export function Login({ onLogin, children }: LoginProps) {
   const [adminKey, setAdminKey] = useState('');
   const [problem, setProblem] = useState('');
   const [isBusy, setIsBusy] = useState(false);
@@ -26,7 +33,8 @@ export function Login({ onLogin }: { readonly onLogin: (login: LoginAnswer) => v
           <span>MemDB</span>
         </div>
         <h1>Log in</h1>
-        <label for="admin-key">Admin key</label>
+        {children}
+        <label for="admin-key">Admin key, or your application's URL</label>
         <input
           id="admin-key"
           type="password"
@@ -37,7 +45,8 @@ export function Login({ onLogin }: { readonly onLogin: (login: LoginAnswer) => v
           aria-describedby="login-hint"
         />
         <p class="hint" id="login-hint">
-          <code>ID:SECRET</code> of a key of role admin or viewer; <code>npm start</code> prints the admin key.
+          An application's <code>memdb://</code> URL or secret opens that application alone. An admin or viewer key
+          opens the cluster; <code>npm start</code> prints the admin key.
         </p>
         <Problem text={problem} />
         <button type="submit" class="primary" disabled={isBusy}>

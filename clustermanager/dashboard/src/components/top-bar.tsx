@@ -1,13 +1,12 @@
 import { useEffect } from 'preact/hooks';
-import type { Cluster } from '../documents.js';
-import { HEALTH } from '../health.js';
-import { useIsAdmin } from '../role.js';
+import { type KnownCluster, shownHealth } from '../health.js';
+import { useIsAdmin, useOwnApplication } from '../role.js';
 import { addressOf } from '../route.js';
 import type { Theme } from '../theme.js';
 import { Logo } from './logo.js';
 
 export interface TopBarProps {
-  readonly cluster: Cluster | undefined;
+  readonly cluster: KnownCluster | undefined;
   readonly isUp: boolean;
   readonly hasEpoch: boolean;
   readonly theme: Theme;
@@ -19,6 +18,7 @@ export interface TopBarProps {
 export function TopBar({ cluster, isUp, hasEpoch, theme, onTheme, onLogout }: TopBarProps) {
   const { text, tone } = shownHealth(cluster, isUp);
   const isAdmin = useIsAdmin();
+  const application = useOwnApplication();
   useEffect(() => {
     const name = cluster === undefined ? 'MemDB' : `${cluster.name} – MemDB`;
     document.title = cluster === undefined || tone === 'good' ? name : `${text}: ${name}`;
@@ -32,7 +32,7 @@ export function TopBar({ cluster, isUp, hasEpoch, theme, onTheme, onLogout }: To
       <div class="cluster-name">
         <strong>{cluster?.name ?? '…'}</strong>
         {hasEpoch ? <span class="muted">epoch {cluster?.epoch || '–'}</span> : null}
-        {isAdmin ? null : <span class="muted">as viewer</span>}
+        {isAdmin ? null : <span class="muted">as {application ?? 'viewer'}</span>}
       </div>
       <span class={`health chip ${tone}`} role="status">
         {text}
@@ -50,15 +50,6 @@ export function TopBar({ cluster, isUp, hasEpoch, theme, onTheme, onLogout }: To
       </button>
     </header>
   );
-}
-
-function shownHealth(cluster: Cluster | undefined, isUp: boolean): { readonly text: string; readonly tone: string } {
-  // Without a connection the last known health may be out of date.
-  if (!isUp) return { text: 'No connection', tone: 'critical' };
-  if (cluster === undefined) return { text: 'Connecting', tone: '' };
-  const failures = Object.values(cluster.failuresPerSecond).reduce((sum, rate) => sum + rate, 0);
-  // The cluster is sound, but an application is not served: it lacks a right, or its database is full.
-  return cluster.health === 'ok' && failures >= 1 ? { text: 'Requests fail', tone: 'warning' } : HEALTH[cluster.health];
 }
 
 /** Shows the theme that a click switches to: a moon in the light theme, a sun in the dark one. */

@@ -41,9 +41,9 @@ export function addDataRoutes(
     [data, 'data'],
     [commands, 'commands'],
   ] as const) {
-    const guard: MiddlewareHandler<ApiEnvironment> = (request, next) => {
+    const guard: MiddlewareHandler<ApiEnvironment> = async (request, next) => {
       request.set('kind', kind);
-      authenticate(request, context, ['client', 'admin']);
+      await authenticate(request, context, ['client', 'admin']);
       checkUnambiguous(request);
       if (request.req.method === 'POST' || request.req.path === '/delete')
         rejectConditionalHeaders(request.req.raw.headers);

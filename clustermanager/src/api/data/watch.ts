@@ -59,7 +59,7 @@ export function registerWatch(api: Api, context: DataContext): void {
   api.openAPIRegistry.registerPath(watchRoute);
   api.get(WATCH_PATH, async (request) => {
     request.set('kind', 'data');
-    const token = authenticateWatch(request, context);
+    const token = await authenticateWatch(request, context);
     try {
       return await answerWatch(request, context, token);
     } catch (error) {
@@ -106,15 +106,15 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
  * Authenticates a watch request and returns its bearer token. Throws ApiError, also for an admin token in the URL,
  * since URLs end up in logs.
  */
-function authenticateWatch(request: DataRequest, context: DataContext): string | undefined {
+async function authenticateWatch(request: DataRequest, context: DataContext): Promise<string | undefined> {
   const { req } = request;
   const token = req.query('token');
   if (token === undefined) {
-    request.set('principal', principalOf(req.header('Authorization'), context, ['client', 'admin']));
+    request.set('principal', await principalOf(req.header('Authorization'), context, ['client', 'admin']));
     return bearerToken(req.header('Authorization'));
   }
-  const principal = context.tokens.verify(token, context.world.wallMs());
-  if (principal?.role === 'client') {
+  const principal = await context.sessions.admit(token);
+  if (principal?.role === 'client' && principal.application === undefined) {
     request.set('principal', principal);
     return token;
   }

@@ -88,6 +88,9 @@ export function registerApplications(api: Api, context: ManagerContext): void {
     const report = newestApplications(watcher.nodes);
     const applications =
       report?.all.map((one) => ({ ...summarizeApplication(one, report), firstDatabase: one.first })) ?? [];
+    const own = request.get('principal').application;
+    if (own !== undefined)
+      return request.json({ applications: applications.filter(({ name }) => name === own), warnings: [] }, 200);
     const warnings = watcher.nodes.flatMap(({ number, status }) =>
       status?.applications?.warning ? `node ${number}: ${status.applications.warning}` : [],
     );

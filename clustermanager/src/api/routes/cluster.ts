@@ -3,9 +3,11 @@ import { describeCluster, describeRing } from '../../cluster/describe.js';
 import type { ManagerContext } from '../../context.js';
 import { POLL_MS } from '../../limits.js';
 import { databasesSchema } from '../../requests/database-schemas.js';
+import { reportQuery } from '../../requests/inspection-schemas.js';
 import { ApiError } from '../../requests/problem.js';
 import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
+import { requireApplication } from '../key-place.js';
 import { responses, route } from '../route-parts.js';
 
 const clusterRoute = route({
@@ -29,6 +31,7 @@ const databasesRoute = route({
   path: '/databases',
   operationId: 'listDatabases',
   summary: 'The Redis databases that have keys, commands or a limit',
+  request: { query: reportQuery },
   responses: responses(databasesSchema, 'keys, memory, limit, eviction, proposer, replicas and load of each'),
 });
 
@@ -48,7 +51,8 @@ const events = route({
   responses: responses(eventsSchema, 'the last events, oldest first'),
 });
 
-export function registerCluster(api: Api, { options, world, link, watcher, events: log }: ManagerContext): void {
+export function registerCluster(api: Api, manager: ManagerContext): void {
+  const { options, world, link, watcher, events: log } = manager;
   const noAnswer = (): ApiError => new ApiError(503, 'unavailable', `No node has answered yet: ${link.lastError}`);
   api.openapi(clusterRoute, (context) => {
     const facts = { name: options.clusterName, lastError: link.lastError, nowMs: world.wallMs() };
@@ -61,7 +65,11 @@ export function registerCluster(api: Api, { options, world, link, watcher, event
   });
   api.openapi(databasesRoute, (context) => {
     if (watcher.topology === undefined) throw noAnswer();
-    return context.json(describeDatabases(watcher.nodes), 200);
+    const wanted = context.get('principal').application ?? context.req.valid('query').application;
+    if (wanted !== undefined) requireApplication(manager, wanted);
+    const report = describeDatabases(watcher.nodes);
+    const databases = report.databases.filter(({ application }) => wanted === undefined || application === wanted);
+    return context.json({ ...report, databases }, 200);
   });
   api.openapi(summary, (context) => {
     const samples = watcher.rates.samples.map((sample) => ({ ...sample, nodes: { ...sample.nodes } }));

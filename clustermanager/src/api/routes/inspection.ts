@@ -10,6 +10,7 @@ import {
   type ShownKey,
   type UsageOptions,
 } from '@memdb/client/tools';
+import type { Principal } from '../../auth/tokens.js';
 import { Owners } from '../../cluster/owners.js';
 import type { ManagerContext } from '../../context.js';
 import {
@@ -124,12 +125,22 @@ export function registerInspection(api: Api, context: ManagerContext): void {
   });
   api.openapi(slowRequestsRoute, async (request) => {
     const report = await clusterSlowRequests(link.open, REPORT_TIMEOUT);
-    const requests = byApplication(context, report.requests, request.req.valid('query').application);
+    const requests = byApplication(
+      context,
+      report.requests,
+      request.req.valid('query').application,
+      request.get('principal'),
+    );
     return request.json({ ...report, requests }, 200);
   });
   api.openapi(connectionsRoute, async (request) => {
     const report = await clusterConnections(link.open, REPORT_TIMEOUT);
-    const connections = byApplication(context, report.connections, request.req.valid('query').application);
+    const connections = byApplication(
+      context,
+      report.connections,
+      request.req.valid('query').application,
+      request.get('principal'),
+    );
     return request.json({ ...report, connections }, 200);
   });
   api.openapi(disconnectRoute, async (request) => {
@@ -159,15 +170,20 @@ function partsOfUsage(context: ManagerContext, query: z.infer<typeof usageQuery>
   return query.store === 'redis' ? ofRedis : [partOf(undefined), ...ofRedis];
 }
 
-/** Names the application whose access key or data each row uses, and keeps only those of `wanted` if that is given. */
+/**
+ * Names the application whose access key or data each row uses, and keeps only those of `wanted` if that is given. The
+ * session of an application gets only the rows of its own secrets, since the others name a foreign access key.
+ */
 function byApplication<Row extends { readonly clientKey: string; readonly database?: number }>(
   context: ManagerContext,
   rows: readonly Row[],
   wanted: string | undefined,
+  { application: own }: Principal,
 ): Row[] {
   if (wanted !== undefined) requireApplication(context, wanted);
   const owners = new Owners(context.watcher.nodes);
   return rows
+    .filter(({ clientKey }) => own === undefined || owners.applicationOf(clientKey) === own)
     .map((row) => ({
       ...row,
       application: owners.applicationOf(row.clientKey),

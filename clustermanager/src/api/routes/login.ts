@@ -1,6 +1,7 @@
+import type { z } from 'zod';
 import { matchKey } from '../../auth/match-key.js';
 import { RateLimit } from '../../auth/rate-limit.js';
-import type { TokenRole } from '../../auth/tokens.js';
+import type { LoginRole } from '../../auth/tokens.js';
 import type { ManagerContext } from '../../context.js';
 import {
   LOGIN_ADDRESSES_MAX,
@@ -12,6 +13,7 @@ import {
 import { ApiError } from '../../requests/problem.js';
 import { loginSchema, tokenSchema } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
+import { actorOf } from '../guards.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 
 const loginRoute = route({
@@ -24,6 +26,16 @@ const loginRoute = route({
   request: { query: noQuery, body: jsonBody(loginSchema) },
   responses: responses(tokenSchema, 'the token'),
 });
+
+type Field = keyof z.infer<typeof loginSchema>;
+
+/** The roles whose keys each field takes. A person at the dashboard has one field, which is sent as `adminKey`. */
+const ROLES_OF_FIELDS: Readonly<Record<Field, readonly LoginRole[]>> = {
+  adminKey: ['viewer', 'admin', 'application'],
+  viewerKey: ['viewer'],
+  clientKey: ['client'],
+  applicationKey: ['application'],
+};
 
 /**
  * Registers the login route. Failed logins are rate-limited per address and globally. The global limit refills fast, so
@@ -38,7 +50,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit, watcher
   const limited = telemetry.counter('manager_logins_limited_total', 'Logins refused because too many had failed.');
 
   api.openapi(loginRoute, async (context) => {
-    const address = context.env?.incoming?.socket.remoteAddress ?? '';
+    const { address } = actorOf(context, { name: '' });
     const nowMs = world.monotonicMs();
     const waitMs = Math.max(perAddress.waitMs(address, nowMs), together.waitMs('', nowMs));
     if (waitMs > 0) {
@@ -48,38 +60,49 @@ export function registerLogin(api: Api, { options, world, tokens, audit, watcher
         'Retry-After': String(seconds),
       });
     }
-    const { adminKey, clientKey, viewerKey } = context.req.valid('json');
-    const typed = adminKey ?? clientKey ?? viewerKey ?? '';
-    const asked = adminKey !== undefined ? 'admin' : clientKey !== undefined ? 'client' : 'viewer';
-    // A person at the dashboard has one field for a key of either role.
-    const isViewer = asked === 'admin' && matchKey(typed, tokens.keys('viewer')) !== undefined;
-    const role: TokenRole = isViewer ? 'viewer' : asked;
-    let keyId = matchKey(typed, tokens.keys(role));
-    if (keyId === undefined) {
+    const [field, typed] = Object.entries(context.req.valid('json'))[0] as [Field, string];
+    const roles = ROLES_OF_FIELDS[field];
+    const match = () =>
+      roles.flatMap((role) => {
+        const keys = tokens.keys(role);
+        const id = matchKey(typed, keys);
+        return keys.filter((key) => key.id === id).map((key) => ({ ...key, role }));
+      })[0];
+    let key = match();
+    if (key === undefined) {
       // It counts at once, or any number of guesses could be under way together.
       perAddress.recordFailure(address, nowMs);
       together.recordFailure('', nowMs);
     }
-    if (keyId === undefined && role === 'client' && options.applications !== undefined) {
+    if (key === undefined && field !== 'viewerKey' && options.applications !== undefined) {
       // An application may have got this secret since the last poll.
       await watcher.refresh();
-      keyId = matchKey(typed, tokens.keys(role));
-      if (keyId !== undefined) {
+      key = match();
+      if (key !== undefined) {
         perAddress.forgive(address);
         together.forgive('');
       }
     }
-    if (keyId === undefined) {
+    if (key === undefined) {
       failures.value++;
-      audit.note({ name: 'somebody', address }, 'login', 'wrong-key');
-      throw new ApiError(
-        401,
-        'wrong-key',
-        `This is no ${role} key of this cluster; \`memdb keygen --role ${role}\` makes one.`,
-      );
+      audit.noteWrongKey(address);
+      throw new ApiError(401, 'wrong-key', whyWrong(field, typed));
     }
+    const { id: name, role } = key;
     const expiresAtMs = world.wallMs() + sessionMs;
-    audit.note({ name: keyId, address }, 'login', 'done');
-    return context.json({ token: tokens.issue(role, keyId, expiresAtMs), expiresAtMs, name: keyId, role }, 200);
+    audit.noteSession({ name, address }, 'login');
+    const application = role === 'application' ? key.application : undefined;
+    return context.json({ token: tokens.issue(role, name, expiresAtMs), expiresAtMs, name, role, application }, 200);
   });
+}
+
+function whyWrong(field: Field, typed: string): string {
+  // A Redis password opens only the Redis store, and a session would open more.
+  if (/^\W*rediss?:/i.test(typed))
+    return 'A URL for Redis clients does not log in. Use the one that begins with memdb://.';
+  if (field === 'adminKey') return 'This is no admin key, viewer key or secret of an application of this cluster.';
+  if (field === 'applicationKey')
+    return 'This is no secret of an application of this cluster; `memdb app show` prints one.';
+  const [role] = ROLES_OF_FIELDS[field];
+  return `This is no ${role} key of this cluster; \`memdb keygen --role ${role}\` makes one.`;
 }
