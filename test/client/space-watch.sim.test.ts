@@ -31,7 +31,7 @@ staged(
     t.deepEqual(await take(watch, 1), ['delete a']);
     await acme.set('c', '3');
     t.deepEqual(await take(acme.watch({ from: watch.token }), 3), ['gap', 'put c 3', 'synced']);
-    await t.throwsAsync(stage.db.space('acme3').watch().next(), { code: 'wrong-type' });
+    await t.throwsAsync(take(stage.db.space('acme3').watch(), 2), { code: 'wrong-type' });
   },
 );
 

@@ -343,7 +343,7 @@ export abstract class AtomicKeys implements Keyspace {
 
   #commandsOf(key: Key): CollectionCommands {
     const name = Uint8Array.from(checkedKeyBytes(key));
-    return new CollectionCommands(this.#root.calls, name, this.#root.homeOf(name));
+    return new CollectionCommands(this.#root.calls, typeof key === 'string' ? key : name, this.#root.homeOf(name));
   }
 }
 

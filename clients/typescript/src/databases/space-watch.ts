@@ -11,6 +11,7 @@ import {
 import { pollLogs, type SendPoll, type WatchSource } from '../calls/watch-source.js';
 import { arrayOf, checkedReply, readNumber } from '../collections/replies.js';
 import type { OperationOptions } from '../options.js';
+import { badArgument } from '../request/failures.js';
 import { listOrderedNames } from './ordered-names.js';
 import type { Claim, RootKey, Words } from './root-key.js';
 import { asPartOfCall } from './space-calls.js';
@@ -63,7 +64,13 @@ export class SpaceWatch {
   };
 
   /** Later calls wait while a watch from `now` lists the space. If that takes long, it begins with a gap instead. */
-  async #begin({ prefix, isFromNow }: WatchRequest, send: SendPoll, options: OperationOptions): Promise<WatchReply> {
+  async #begin(
+    { prefix, token, isFromNow }: WatchRequest,
+    send: SendPoll,
+    options: OperationOptions,
+  ): Promise<WatchReply> {
+    if (token.length !== 0 && Buffer.compare(token, TOKEN) !== 0)
+      throw badArgument('from is no token of a watch on a space.');
     const { calls, ports } = this.#root;
     const endMs = ports.clock.monotonicMs() + calls.timeoutOf(undefined) / 2;
     this.#outer = this.#outerFromNow();
