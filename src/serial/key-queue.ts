@@ -90,6 +90,7 @@ export abstract class KeyQueue extends Round {
 
   /** Puts the batch back at the front of the queue. */
   protected requeueBatch(): void {
+    if (this.size === 0) return;
     for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) this.#requeue(operation);
   }
 

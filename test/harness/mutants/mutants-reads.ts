@@ -83,6 +83,22 @@ export const READ_MUTANTS: readonly Mutant[] = [
     replace: 'index < this.#lsns.length',
   },
   {
+    name: 'unconfirmed-record-read',
+    why: "A key's driver reads its own record although the other replicas have accepted a later ballot.",
+    workload: 'serial',
+    file: 'dist/src/serial/round-driver.js',
+    find: 'isConfirmed ? this.#reads.answerConfirmed() : undefined',
+    replace: 'this.#reads.answerConfirmed()',
+  },
+  {
+    name: 'record-replaced-while-confirmed',
+    why: 'The confirmation of a record counts for an undecided one that has replaced it.',
+    test: 'test/serial/serial-reads.sim.test.ts',
+    file: 'dist/src/serial/serial-reads.js',
+    find: '|| found.lsn !== this.#lsn',
+    replace: '',
+  },
+  {
     name: 'always-agreed',
     why: 'A quorumGet says that the replicas agree when they do not.',
     file: 'dist/src/keys/read-state.js',

@@ -1,0 +1,52 @@
+import { Namespace } from '@memdb/protocol';
+import test from 'ava';
+import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
+import { RedisStage } from '../harness/simulator/world/redis-stage.js';
+import { metricSum } from '../harness/simulator/world/sim-anti-entropy.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+
+test('reads of a collection or a serial string ask no acceptor for its state, also while a replica is dead', async (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { cluster, world } = stage;
+  const session = new SimSession(cluster);
+  const [hash, text] = ['hash', 'text'].map((name) => keyWithReplicas(cluster, ([first]) => first === 'n1', name).key);
+  const phases = (): number | undefined => cluster.ports('n1').telemetry.metric('serial_rounds_total');
+  for (const value of ['old', 'new']) {
+    await stage.call('n1', ['HSET', hash, 'field', value]);
+    session.setSerial('n1', text, value);
+  }
+  for (const dead of [undefined, 'n2']) {
+    if (dead !== undefined) cluster.crash(dead);
+    world.run(world.nowMs + 100);
+    const before = phases();
+    t.regex(`${await stage.call('n1', ['HGET', hash, 'field'])}`, /new/);
+    t.is(session.get('n1', text, LEVEL.serial).value, 'new');
+    t.is(phases(), before);
+  }
+});
+
+test('a confirmation does not count for an undecided record that has replaced the confirmed one', (t) => {
+  const stage = new RedisStage({ nodes: 3 });
+  const { cluster, world } = stage;
+  const session = new SimSession(cluster);
+  const hashed = keyWithReplicas(cluster, ([first]) => first === 'n1');
+  const { key, hash, bytes, view } = hashed;
+  for (const value of ['first', 'decided']) session.setSerial('n1', key, value);
+  world.run(world.nowMs + 100);
+  const { replication, store } = cluster.node('n1');
+  const { reads, serial } = replication ?? t.fail();
+  const state = store?.serial.read(Namespace.key, hash, view, 0, bytes.length) ?? t.fail();
+  const rival = { counter: state.promised.counter + 10, node: 2, generation: 1 };
+  const confirm = reads.confirm.bind(reads);
+  reads.confirm = (...request) => {
+    confirm(...request);
+    reads.confirm = confirm;
+    const proposal = { ...state, accepted: rival, promised: rival, value: Buffer.from('undecided') };
+    serial.acceptor.accept(Namespace.key, hash, bytes, proposal, () => {});
+  };
+  const before = metricSum(cluster, 'serial_rounds_total');
+  const { value } = session.get('n1', key, LEVEL.serial);
+  t.true(cluster.names.filter((name) => stage.valueAt(name, hashed) === value).length >= 2, value);
+  t.true(metricSum(cluster, 'serial_rounds_total') > before);
+});
