@@ -6,6 +6,8 @@ const FIRST_FORMATS = {
   plainValues: 9,
   /** A counter's entries count in the results and limits of its serial adds. Promises bring them, and reads bring the register's ballot. */
   oneCounterSum: 9,
+  /** A `change` can edit the line of a lock. */
+  lineEdits: 9,
   /** A key's list of operation ids may have a summary for each session, in place of ids that it has dropped. */
   idSummaries: 9,
   /** Nodes erase deleted values together, on a schedule or on `compact`. */

@@ -13,6 +13,8 @@ export type ChangeCondition =
 export type ChangeEffect =
   | { readonly kind: 'keep' | 'remove' }
   | { readonly kind: 'put' | 'append'; readonly value: Uint8Array }
+  /** Edits the line of a lock, as `encodeLineEdits` says. It takes no condition and no expiry, and returns the value after it. */
+  | { readonly kind: 'line'; readonly value: Uint8Array }
   /**
    * Adds to a decimal number; an absent key counts as 0. A sum outside `least` to `most` is not stored; with
    * `saturates` the nearer bound is stored instead.
@@ -48,7 +50,7 @@ export interface KeyChange {
 }
 
 const CONDITION_KINDS = ['none', 'absent', 'present', 'value', 'otherValue', 'stamp'] as const;
-const EFFECT_KINDS = ['keep', 'remove', 'put', 'append', 'add'] as const;
+const EFFECT_KINDS = ['keep', 'remove', 'put', 'append', 'add', 'line'] as const;
 const EXPIRY_KINDS = ['keep', 'never', 'at'] as const;
 const RETURNED_VALUES = ['nothing', 'before', 'after'] as const;
 const KEEP_EXISTING_EXPIRY_FLAG = 16;
@@ -87,7 +89,10 @@ export function decodeKeyChange(bytes: Uint8Array): KeyChange {
   const tells = readEnumByte(RETURNED_VALUES, body, 'which value is returned');
   const condition = readCondition(conditionKind, bytes, body);
   const expiry = readExpiry(expiryByte, body);
-  return { condition, effect: readEffect(effectByte, bytes, view, body), expiry, tells };
+  const effect = readEffect(effectByte, bytes, view, body);
+  if (effect.kind === 'line' && (conditionKind !== 'none' || expiry.kind !== 'never' || tells !== 'after'))
+    body.fail('an edit of a lock with a condition, an expiry or another reply');
+  return { condition, effect, expiry, tells };
 }
 
 function readCondition(kind: ChangeCondition['kind'], bytes: Uint8Array, body: BodyReader): ChangeCondition {
@@ -110,7 +115,7 @@ function readEffect(byte: number, bytes: Uint8Array, view: DataView, body: BodyR
   const kind = EFFECT_KINDS[byte & ~SATURATING_ADD_FLAG];
   const saturates = (byte & SATURATING_ADD_FLAG) !== 0;
   if (kind === undefined || (saturates && kind !== 'add')) body.fail(`effect ${byte}`);
-  if (kind === 'put' || kind === 'append') return { kind, value: bytes.subarray(body.at) };
+  if (kind === 'put' || kind === 'append' || kind === 'line') return { kind, value: bytes.subarray(body.at) };
   if (kind !== 'add') {
     body.finish();
     return { kind };

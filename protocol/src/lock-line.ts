@@ -6,7 +6,7 @@ import { MemDbError, ProtocolError } from './errors.js';
 import { keyHash } from './key-hash.js';
 import { Flag, Opcode } from './opcodes.js';
 
-// The value of a lock's key, and the script that edits it (docs/design/transactions-and-locks.md#locks).
+// The value of a lock's key, and the requests that edit it (docs/design/transactions-and-locks.md#locks).
 
 /** Whoever outwaits a lease adds a fifth, so its clock may run that much faster than the holder's. */
 export const LOCK_MARGIN = 1.2;
@@ -43,7 +43,34 @@ export interface LockEdit {
   readonly ticket: LockTicket;
 }
 
-/** Returns the key's value after the edits. It leaves a value alone that is no lock. */
+/** In a `change`, each edit begins with the index of its verb as a digit. */
+export const LOCK_VERBS: readonly LockEdit['verb'][] = ['join', 'take', 'renew', 'leave', 'evict'];
+/** The fixed fields of that `change`: no condition, the effect `line`, no expiry, and the value after it. */
+export const LINE_CHANGE_HEAD = '\x00\x05\x01\x02';
+/** A ticket with a longer value leaves by its id, since it may have been refused for that value. */
+const LEAVING_VALUE_LENGTH_MAX = 256;
+
+/**
+ * The operand of a `change` that makes these edits (PROTOCOL.md, "Locks"). A ticket that leaves alone is sent whole, so that a node
+ * need only compare it with the key's value. Hot path.
+ */
+export function encodeLineEdits(edits: readonly LockEdit[]): string {
+  let text = '';
+  for (const { verb, ticket } of edits) {
+    const { at, nonce, leaseMs, holder, tag, value } = ticket;
+    const leavesWhole = edits.length === 1 && (value?.length ?? 0) <= LEAVING_VALUE_LENGTH_MAX;
+    const isBare = verb === 'evict' || (verb === 'leave' && !leavesWhole);
+    // Nodes know a line by the order of the first two fields.
+    const sent = JSON.stringify(isBare ? { holder, nonce } : { at, nonce, leaseMs, holder, tag, value });
+    text += `${text === '' ? '' : '\n'}${LOCK_VERBS.indexOf(verb)}${sent}`;
+  }
+  return text;
+}
+
+/**
+ * Makes the edits in a cluster of format 8, and for clients of release 0.8.0. It returns the key's value after them, and leaves a
+ * value alone that is no lock. Nodes recognize its text, so that must not change.
+ */
 const EDIT_SCRIPT = `local text, line = redis.call('get', KEYS[1]), {}
 if text then
   local isJson, first = pcall(cjson.decode, text)
@@ -138,13 +165,13 @@ export function decodeLockLine(value: Uint8Array): LockTicket[] | undefined {
   try {
     const { waiters = [], ...first } = JSON.parse(DECODER.decode(value));
     const tickets = [first, ...waiters];
-    return tickets.every(isTicket) ? tickets : undefined;
+    return tickets.every(isLockTicket) ? tickets : undefined;
   } catch {
     return undefined;
   }
 }
 
-function isTicket({ holder, nonce, leaseMs }: Partial<LockTicket>): boolean {
+export function isLockTicket({ holder, nonce, leaseMs }: Partial<LockTicket>): boolean {
   return typeof holder === 'string' && typeof nonce === 'string' && typeof leaseMs === 'number';
 }
 

@@ -6,6 +6,7 @@ import {
   type SlowRequestsReport,
 } from '@memdb/protocol';
 import { isAtomicDatabase } from '../model/database-prefix.js';
+import { listHolders } from '../model/edit-line.js';
 import { DEFAULT_TRACE_ONE_IN_N } from '../model/limits.js';
 import { isRead, operationName, operationOf } from '../model/operation-table.js';
 import { Span } from '../model/span.js';
@@ -14,6 +15,7 @@ import type { Turn } from '../ports/turn.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
 import { Trace } from '../requests/traces.js';
+import { editsLock } from '../serial/lock-guard.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { Activity } from './activity.js';
 import type { ClientConnection } from './client-connection.js';
@@ -76,7 +78,7 @@ export class Inspection {
    */
   onOperation(request: Request, serial: SerialOperation | undefined): void {
     if (request.isForwarded) return;
-    if (serial?.task === 'execute') this.#noteTickets(request.target.session, serial.change.value);
+    if (serial !== undefined && editsLock(serial)) this.#noteTickets(request.target.session, serial);
     const weight = this.#weightOfNext(request.opcode);
     if (weight !== 0) this.#follow(request, serial, weight);
   }
@@ -101,11 +103,12 @@ export class Inspection {
   }
 
   /** Hot path. */
-  #noteTickets(session: object, { bytes, view, start, length }: Span): void {
-    const edits = decodeLockEdits(bytes, view, start, start + length);
-    if (edits === undefined) return;
-    const connection = this.#connections.get(session);
-    if (connection !== undefined) this.ticketSenders.note(edits, connection.describe().address);
+  #noteTickets(session: object, { task, change: { value } }: SerialOperation): void {
+    const address = this.#connections.get(session)?.describe().address;
+    const { bytes, view, start, length } = value;
+    if (address === undefined) return;
+    if (task === 'change') listHolders(value, this.ticketSenders, address);
+    else this.ticketSenders.note(decodeLockEdits(bytes, view, start, start + length) ?? [], address);
   }
 
   /** 0 unless the next operation of this kind is sampled. Hot path. */

@@ -10,12 +10,15 @@ export class TicketSenders {
   #older: Map<string, string> = new Map();
 
   note(edits: readonly LockEdit[], address: string): void {
-    for (const { verb, ticket } of edits) {
-      if (verb === 'leave') this.#newer.delete(ticket.holder);
-      // An eviction comes from another program.
-      else if (verb !== 'evict') this.#newer.set(ticket.holder, address);
-      if (this.#newer.size === TICKETS_KEPT / 2) [this.#older, this.#newer] = [this.#newer, new Map()];
-    }
+    for (const { verb, ticket } of edits) this.onEdit(verb, ticket.holder, address);
+  }
+
+  /** Hot path. */
+  onEdit(verb: LockEdit['verb'], holder: string, address: string): void {
+    if (verb === 'leave') this.#newer.delete(holder);
+    // An eviction comes from another program.
+    else if (verb !== 'evict') this.#newer.set(holder, address);
+    if (this.#newer.size === TICKETS_KEPT / 2) [this.#older, this.#newer] = [this.#newer, new Map()];
   }
 
   report(holders: readonly string[]): LockSendersReport {

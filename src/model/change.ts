@@ -3,7 +3,7 @@ import { Span } from './span.js';
 
 /** Wire codes for the precondition of a `change` request, which is a conditional write (PROTOCOL.md, "change"). */
 export const Condition = { none: 0, absent: 1, present: 2, value: 3, otherValue: 4, stamp: 5 } as const;
-export const Effect = { keep: 0, remove: 1, put: 2, append: 3, add: 4 } as const;
+export const Effect = { keep: 0, remove: 1, put: 2, append: 3, add: 4, line: 5 } as const;
 export const Expiry = { keep: 0, never: 1, at: 2 } as const;
 /**
  * Wire codes for which value the reply to a write carries. `refused` is internal, and never sent: it makes a
@@ -39,7 +39,7 @@ export class Change {
   readonly compared: Span = new Span();
   stampCounter = 0;
   stampNode = 0;
-  /** The bytes that the effects `put` and `append` write. */
+  /** The bytes that the effects `put` and `append` write, or the edits of `line`. */
   readonly value: Span = new Span();
   /** The amount that the effect `add` adds. Ignored if `wide` holds bigint operands instead. */
   amount = 0;
@@ -111,7 +111,12 @@ export class Change {
       bytes[start + 2],
       bytes[start + 3],
     );
-    if (condition > Condition.stamp || effect > Effect.add || expiry > Expiry.at || returns > Returns.after)
+    if (condition > Condition.stamp || effect > Effect.line || expiry > Expiry.at || returns > Returns.after)
+      return false;
+    if (
+      effect === Effect.line &&
+      (condition !== Condition.none || expiry !== Expiry.never || returns !== Returns.after)
+    )
       return false;
     if (condition === Condition.stamp) {
       if (at + STAMP_BYTES > end || !isSafeU64(view, at) || view.getUint16(at + 10, true) !== 0) return false;

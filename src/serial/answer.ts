@@ -49,6 +49,10 @@ const ERROR_BY_RESULT_KIND = {
   'holds-space': KEY_HOLDS_SPACE,
   'no-space': KEY_HOLDS_NO_SPACE,
   'space-full': SPACE_FULL,
+  'bad-edit': refusal(
+    'bad-request',
+    'each edit of a lock is the digit of a verb and a ticket in JSON, on a line of its own',
+  ),
   locked: refusal('wrong-type', KEY_HOLDS_LOCK),
   'database-full': DATABASE_FULL,
   'too-many-keys': MAX_ENTRIES_REACHED,

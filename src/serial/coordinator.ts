@@ -27,6 +27,7 @@ import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../request
 import { writeOperationReply } from './answer.js';
 import { OperationIdRetention } from './id-retention.js';
 import { POOLED_PAXOS_OBJECTS_MAX } from './limits.js';
+import { changesLine } from './lock-guard.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import type { Forwarding, RoundOptions, SerialContext } from './round-context.js';
@@ -154,8 +155,8 @@ export class SerialCoordinator
    */
   #capacityError(operation: SerialOperation): ReplyError | undefined {
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
-    // Whether commands make their key larger shows only when they have run.
-    if (writtenBytes === 0 || isRepeated || operation.task === 'execute') return undefined;
+    // Whether commands or the edits of a lock make their key larger shows only when they have run.
+    if (writtenBytes === 0 || isRepeated || operation.task === 'execute' || changesLine(operation)) return undefined;
     const { store } = this.options;
     if (store.admission(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
       return ERROR_BY_STORE_ADMISSION_RESULT['memory-full'];

@@ -1,6 +1,7 @@
 import { byteText, decodeLockLine, encodeCommands, isLineOfKey, isLockEdit, Removal, textBytes } from '@memdb/protocol';
 import { isConditionMet } from '../model/apply-change.js';
-import { beginsLikeLine } from '../storage/index/changed-locks.js';
+import { Effect } from '../model/change.js';
+import { beginsLikeLine } from '../model/edit-line.js';
 import type { Store } from '../storage/store.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
@@ -9,11 +10,16 @@ export interface LockGuardContext {
   readonly store: Pick<Store, 'applications' | 'changedLocks'>;
 }
 
-/** Whether an operation adds, renews or removes tickets of a lock. Hot path. */
-export function editsLock({ task, isInSpace, change: { value } }: SerialOperation): boolean {
-  return (
-    task === 'execute' && !isInSpace && isLockEdit(value.bytes, value.view, value.start, value.start + value.length)
-  );
+/** Whether an operation is a `change` that adds, renews or removes tickets of a lock. Hot path. */
+export function changesLine({ task, change }: SerialOperation): boolean {
+  return task === 'change' && change.effect === Effect.line;
+}
+
+/** Whether it is that, or the script that does the same. Hot path. */
+export function editsLock(operation: SerialOperation): boolean {
+  const { bytes, view, start, length } = operation.change.value;
+  if (operation.task !== 'execute') return changesLine(operation);
+  return !operation.isInSpace && isLockEdit(bytes, view, start, start + length);
 }
 
 /** Whether an `execute` is a single `GET`, with which the Java client reads a lock. */

@@ -6,7 +6,7 @@ import { Span } from '../model/span.js';
  * The outcome of an operation in a round.
  *
  * - `applied`: it wrote a version, or read one.
- * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `window-passed`, `wrong-type`: it was evaluated, and had no effect.
+ * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `window-passed`, `wrong-type`, `bad-edit`: it was evaluated, and had no effect.
  * - `locked`: it would have replaced or deleted a held lock.
  * - `holds-space`: it would have replaced or deleted a space. `no-space`: it is for a space, and the key has another value.
  * - `too-many-keys`, `memory-full`, `database-full`, `space-full`: what its commands wrote exceeds a limit, and was discarded.
@@ -26,6 +26,7 @@ export type ResultKind =
   | 'too-many-times'
   | 'window-passed'
   | 'wrong-type'
+  | 'bad-edit'
   | 'locked'
   | 'holds-space'
   | 'no-space'

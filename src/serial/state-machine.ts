@@ -17,7 +17,7 @@ export interface StateMachine {
   begin(round: Round, clock: number): void;
   /** Whether a write of any kind must wait for a later round. */
   holdsBack(write: SerialOperation): boolean;
-  /** Applies a `query`, `execute`, `maintain` or `forget`, and sets its result. */
+  /** Applies a `query`, `execute`, `maintain` or `forget`, or a `change` of a lock's line, and sets its result. */
   apply(operation: SerialOperation, attempt: Attempt): Progress;
   /** The write that was applied last has its stamp, and so many bytes of its reply are kept for retries. */
   onStamped(keptBytes: number): void;

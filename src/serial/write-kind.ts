@@ -13,7 +13,7 @@ export function writeKindOf(operation: SerialOperation, opcode: number): WriteKi
     change.effect === Effect.put &&
     change.condition === Condition.value &&
     change.value.length <= change.compared.length;
-  if (task !== 'change') return 'evaluated';
+  if (task !== 'change' || change.effect === Effect.line) return 'evaluated';
   if (change.effect >= Effect.put && !replaces) return 'value';
   return change.condition === Condition.present || change.condition === Condition.value ? 'evaluated' : 'no-value';
 }

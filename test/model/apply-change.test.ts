@@ -34,13 +34,19 @@ const CHANGES: readonly KeyChange[] = [
     tells: 'after',
   },
   { condition: { kind: 'otherValue', value: text('x') }, effect: add, expiry: { kind: 'keep' }, tells: 'after' },
+  {
+    condition: { kind: 'none' },
+    effect: { kind: 'line', value: text('3{}') },
+    expiry: { kind: 'never' },
+    tells: 'after',
+  },
 ];
 
 test('a conditional write round-trips through its encoding, and a truncated or malformed one is refused', (t) => {
   for (const change of CHANGES) {
     const bytes = encodeKeyChange(change);
     t.deepEqual(decodeKeyChange(bytes), change);
-    for (const [at, most] of [5, 4, 2, 2].entries()) {
+    for (const [at, most] of [5, 5, 2, 2].entries()) {
       t.throws(() => decodeKeyChange(Uint8Array.from(bytes, (byte, index) => (index === at ? most + 1 : byte))));
     }
     const hasOpenEnd = 'value' in change.effect;

@@ -7,6 +7,7 @@ import type { Span } from '../../model/span.js';
 import type { SerialOperation } from '../operation.js';
 import type { Round } from '../round.js';
 import type { Attempt, Progress, StateMachine } from '../state-machine.js';
+import { changeLine } from './change-line.js';
 import { passesClaim, putPassingFirst, tokenOf } from './claims.js';
 import type { CollectionDraft } from './collection-draft.js';
 import { forget } from './forgetting.js';
@@ -28,7 +29,7 @@ interface Effects {
   readonly claimedCounter: number;
 }
 
-/** The state machine of Redis commands and collections. Hot path. */
+/** The state machine of Redis commands, collections and locks. Hot path. */
 export class CollectionMachine implements StateMachine {
   readonly draft: CollectionDraft;
   readonly #options: CollectionMachineOptions;
@@ -64,6 +65,7 @@ export class CollectionMachine implements StateMachine {
 
   apply(operation: SerialOperation, attempt: Attempt): Progress {
     const { commands } = this.#options;
+    if (operation.task === 'change') return changeLine(this.draft, operation, commands);
     if (operation.task === 'maintain') return commands.maintain(this.draft, operation);
     if (operation.task === 'forget') return forget(this.draft, operation);
     const progress = commands.apply(this.draft, operation, attempt);

@@ -18,6 +18,9 @@ const THREAD_BYTES_PER_LIVE_BYTE = 8;
 /** By how much transactions that drain may exceed the limit of a database, and that of the node. */
 const [EXCESS_SHARE, EXCESS_BYTES_MIN, NODE_EXCESS_BYTES] = [1 / 64, 64 * 1024, 1024 * 1024];
 
+/** A full node grants a lock as it lets a queue drain, since the holder may be about to free room. */
+export const LOCK_WRITER = { isDraining: true } as const;
+
 type Size = Parameters<typeof isBeyond>[1];
 
 /** Judges writes by the memory limits of their database and of the node (docs/design/atomic-databases.md#limits-and-eviction). Hot path. */

@@ -1,14 +1,9 @@
 import { serialValueOffset } from '@memdb/protocol';
+import { beginsLikeLine } from '../../model/edit-line.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordEnd, recordKeyLength } from '../../model/record.js';
 import { expiryOfString, serialStateOffset } from '../../model/serial-record.js';
 import { databaseOfRecord } from './key-census.js';
 
-/** The script of a lock writes the fields in the order of Lua's tables: `at` first, and then one of these. */
-const FIRST_FIELD: number = wordOf('{"at');
-const SECOND_FIELDS: readonly number[] = ['nonce', 'leaseMs', 'waiters'].map(wordOf);
-/** No line is shorter, and its second field begins in the first half of that. */
-const LINE_BYTES_MIN = 64;
-const COMMA = 0x2c;
 const BYTES_MAX: number = 4 * 1024 * 1024;
 const BYTES_PER_KEY = 64;
 
@@ -54,16 +49,4 @@ export function looksLikeLock(kind: number, view: DataView, offset: number): boo
   if (kind === RecordKind.serial) start += serialValueOffset(view, serialStateOffset(view, offset));
   const end = Math.min(recordEnd(view, offset), view.byteLength);
   return beginsLikeLine(view, start, end) && databaseOfRecord(view, offset) === 0;
-}
-
-/** Whether a value begins as the script of a lock writes it. Hot path. */
-export function beginsLikeLine(view: DataView, start: number, end: number): boolean {
-  if (start + LINE_BYTES_MIN > end || view.getUint32(start) !== FIRST_FIELD) return false;
-  let comma = start;
-  while (comma < start + LINE_BYTES_MIN / 2 && view.getUint8(comma) !== COMMA) comma++;
-  return SECOND_FIELDS.includes(view.getUint32(comma + 2));
-}
-
-function wordOf(text: string): number {
-  return Buffer.from(text).readUInt32BE(0);
 }

@@ -145,9 +145,10 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     name: 'lock-evicts-renewed',
     why: 'An eviction removes a ticket that was renewed meanwhile.',
     workload: 'locks',
-    file: 'protocol/dist/lock-line.js',
-    find: 'and line[at].nonce == ticket.nonce',
+    file: 'dist/src/model/edit-line.js',
+    find: '&& known?.nonce === ticket.nonce',
     replace: '',
+    also: [{ file: 'protocol/dist/lock-line.js', find: 'and line[at].nonce == ticket.nonce', replace: '' }],
   },
   {
     name: 'lock-node-without-margin',
@@ -194,7 +195,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A client gives no signs of life for its waiters.',
     workload: 'locks',
     file: `${CLIENT}/locks/waiter.js`,
-    find: 'host.reports.add(this);',
+    find: 'this.#host.reports.add(this);',
     replace: ';',
   },
   {
@@ -202,7 +203,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: "A token is the holder's time of day, and not a stamp.",
     workload: 'locks',
     file: `${CLIENT}/locks/holder.js`,
-    find: 'this.token = host.view.counter;',
+    find: 'this.token = counter;',
     replace: 'this.token = host.ports.clock.wallMs();',
   },
   {

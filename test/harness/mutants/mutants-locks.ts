@@ -22,6 +22,22 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     replace: "|| task === 'execute')",
   },
   {
+    name: 'lone-ticket-replaces-line',
+    why: 'A ticket that leaves takes the whole line with it.',
+    workload: 'locks',
+    file: 'dist/src/model/edit-line.js',
+    find: "verb === 'leave' && value.equals(ticket)",
+    replace: "verb === 'leave'",
+  },
+  {
+    name: 'lone-call-skips-line',
+    why: 'A call that has no line takes the reply to its first edit for a grant.',
+    workload: 'locks',
+    file: `${LOCKS}/lock-host.js`,
+    find: 'version.tickets.length === 1 && first?.holder === edit.ticket.holder',
+    replace: 'true',
+  },
+  {
     name: 'lock-outlasts-suspension',
     why: 'A lease counts only on the monotonic clock.',
     workload: 'locks',

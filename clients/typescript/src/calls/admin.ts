@@ -13,6 +13,7 @@ import {
   encodeRequest,
   encodeUsageRequest,
   isAtomicDatabase,
+  type LockEdit,
   type LockSendersReport,
   type LocksReport,
   MemDbError,
@@ -27,6 +28,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
+import { editLine } from '../locks/edit-line.js';
 import type { KillOptions, OperationOptions } from '../options.js';
 import { nodeRequest, type PreparedRequest, readNothing, type Target } from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
@@ -75,7 +77,7 @@ export interface ChangeOptions extends OperationOptions {
 
 /**
  * Operator requests to single nodes and to the cluster; available as `db.admin`. Nodes are named by their number in
- * the topology. Except for `status`, `topology` and `preview`, methods need an admin key and `role: 'admin'`, and fail
+ * the topology. Except for `status`, `topology`, `preview` and `editLock`, methods need an admin key and `role: 'admin'`, and fail
  * with `not-permitted` otherwise.
  *
  * Actions are never retried, so check the status after `connection-lost`.
@@ -161,6 +163,11 @@ export class Admin {
       this.#send(nodeRequest(node, Opcode.lockSenders, body, readJson<LockSendersReport>), options),
     );
     return (await Promise.all(reports)).flatMap(({ addresses }) => addresses);
+  }
+
+  /** Edits the line of the lock with this stored key, for `breakLock`. It needs the right to write that key. */
+  async editLock(key: Uint8Array, edits: readonly LockEdit[], options: OperationOptions = {}): Promise<void> {
+    await editLine(this.#calls, Uint8Array.from(key), edits, options);
   }
 
   /** One page of the sizes of a partition's keys, from any of its replicas. `clusterUsage` adds up all pages. */

@@ -69,7 +69,7 @@ export interface AttemptOption {
 /** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
 const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
 
-/** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. Throws MemDbError for a bad key. */
+/** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. A key is fixed if nobody changes its bytes. Throws MemDbError for a bad key. */
 export function serialKeyOperation(
   opcode: Opcode,
   name: Key,
@@ -79,13 +79,14 @@ export function serialKeyOperation(
     ttlMs,
     expiresAtMs = 0,
   }: Pick<OutgoingSerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
+  isKeyFixed: boolean = typeof name === 'string',
 ): SerialOperation {
   const key = checkedKeyBytes(name);
   const namespace = Namespace.key;
   const isShort = fitsInto(WITH_ANSWERED_BYTES_MAX - key.length, expected, value);
   const isCas = opcode === Opcode.cas;
   // A program may change its bytes once the call has returned, so only text is encoded as late as it is sent.
-  const isText = typeof name === 'string' && typeof expected !== 'object' && typeof value !== 'object';
+  const isText = isKeyFixed && typeof expected !== 'object' && typeof value !== 'object';
   const encode: SerialOperation['encode'] = (id, isRepeated, range) => {
     const answered = isShort ? range : undefined;
     const request = { namespace, key, ttlMs, expiresAtMs, id, answered, isRepeated, expected, value };

@@ -1,38 +1,81 @@
-import { decodeLockLine, lockEditCommand, type MemDbError, Opcode } from '@memdb/protocol';
+import {
+  BodyReader,
+  decodeLockLine,
+  encodeLineEdits,
+  LINE_CHANGE_HEAD,
+  lockEditCommand,
+  type MemDbError,
+  Opcode,
+} from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
 import { executeOperation, readStepReply } from '../calls/commands.js';
+import { serialKeyOperation } from '../calls/serial-operation.js';
 import { checkedReply, optional, readBytes } from '../collections/replies.js';
 import type { OperationOptions } from '../options.js';
-import { Form, LANE } from '../request/operation.js';
+import { Form, LANE, type LaneOption } from '../request/operation.js';
 import type { Version } from '../request/quorum-result.js';
+import { readText } from '../request/text.js';
 import { type Edit, noLockError, type Ticket } from './tickets.js';
 
-/** Applies the edits to the lock with this stored key, or without any reads it. Returns its line, and the counter of that version. */
-export async function editLine(
+const ZEROS_AND_EXPIRY_BYTES = 10;
+
+/** A version of a lock's key: its line, and the counter of its stamp. */
+export interface LineVersion {
+  readonly tickets: readonly Ticket[];
+  readonly counter: number;
+}
+
+/** `tickets` is undefined if the value is no lock. */
+type Reply = Omit<LineVersion, 'tickets'> & { readonly tickets: readonly Ticket[] | undefined };
+type Options = OperationOptions & LaneOption;
+
+/** Applies the edits to the lock with this stored key, or without any reads it. Nobody may change the key's bytes. Hot path. */
+export function editLine(
   calls: Calls,
   key: Uint8Array,
   edits: readonly Edit[],
-  given: OperationOptions,
-): Promise<{ tickets: Ticket[]; counter: number }> {
-  const options = { ...given, [LANE]: 'locks' } as const;
-  const { bytes, stamp } = await (edits.length === 0
-    ? read(calls, key, options)
-    : edit(calls, key, edits, options)
-  ).catch((error: MemDbError) => Promise.reject(error.code === 'wrong-type' ? noLockError(key) : error));
-  const tickets = bytes === undefined ? [] : decodeLockLine(bytes);
-  if (tickets === undefined) throw noLockError(key);
-  return { tickets, counter: stamp.counter };
+  limits: OperationOptions,
+): Promise<LineVersion> {
+  const options = { [LANE]: 'locks', ...limits } as const;
+  let reply: Promise<Reply>;
+  if (edits.length === 0) reply = read(calls, key, options).then(decode);
+  else if (calls.can.lineEdits) reply = change(calls, key, edits, options);
+  else reply = runScript(calls, key, edits, options).then(decode);
+  return reply.then(
+    (version) => (version.tickets === undefined ? Promise.reject(noLockError(key)) : (version as LineVersion)),
+    (error: MemDbError) => Promise.reject(error.code === 'wrong-type' ? noLockError(key) : error),
+  );
 }
 
-function read(calls: Calls, key: Uint8Array, options: OperationOptions): Promise<Version> {
+function decode({ bytes, stamp }: Pick<Version, 'bytes' | 'stamp'>): Reply {
+  return { tickets: bytes === undefined ? [] : decodeLockLine(bytes), counter: stamp.counter };
+}
+
+function read(calls: Calls, key: Uint8Array, options: Options): Promise<Version> {
   return calls.runKeyOperation(Opcode.get, Form.version, key, '', { ...options, consistency: 'serial' });
 }
 
-async function edit(
+/** The line of a lock that was free is the ticket as it was sent, and need not be parsed. */
+function change(calls: Calls, key: Uint8Array, edits: readonly Edit[], options: Options): Promise<Reply> {
+  const sent = encodeLineEdits(edits);
+  const request = { expected: undefined, value: LINE_CHANGE_HEAD + sent, ttlMs: 0 };
+  return calls.serial(serialKeyOperation(Opcode.change, key, request, true), options, (bytes, view, start, end) => {
+    const body = new BodyReader('reply to change', bytes, view, start, end);
+    const { counter } = body.stamp();
+    const applied = body.flag('applied');
+    const hasValue = body.flag('value');
+    body.skip(ZEROS_AND_EXPIRY_BYTES, 'expiry');
+    const isOwn = hasValue && edits.length === 1 && readText(bytes, body.at, end) === sent.slice(1);
+    if (isOwn) return { applied, tickets: [(edits[0] as Edit).ticket], counter };
+    return { applied, tickets: hasValue ? decodeLockLine(bytes.subarray(body.at, end)) : [], counter };
+  });
+}
+
+async function runScript(
   calls: Calls,
   key: Uint8Array,
   edits: readonly Edit[],
-  options: OperationOptions,
+  options: Options,
 ): Promise<Pick<Version, 'bytes' | 'stamp'>> {
   const operation = executeOperation(key, [lockEditCommand(key, edits)]);
   const { replies, stamp } = await calls.serial(operation, options, readStepReply);

@@ -3,12 +3,12 @@ import { checkedKeyBytes, checkSignal } from '../calls/arguments.js';
 import { checkOptions, withLimitsOf } from '../calls/call-options.js';
 import type { Key, LockOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
-import { onAbort } from '../request/on-abort.js';
 import { nameCalls } from '../request/tracing.js';
 import type { Lock } from './lock.js';
 import { type Locks, leaseMsOf } from './locks.js';
 import type { Observer } from './observer.js';
 import type { Ticket } from './tickets.js';
+import type { Waiter } from './waiter.js';
 
 /** The options of a call that may wait for long. Without `timeoutMs` it has no limit. */
 export type WaitOptions = Pick<LockOptions, 'timeoutMs' | 'signal'>;
@@ -23,8 +23,8 @@ export class Election {
   readonly #key: Uint8Array;
   readonly #leaseMs: number;
   readonly #options: LockOptions;
-  /** Ends the campaign that waits. */
-  #stopper: AbortController | undefined;
+  /** The campaign that waits. */
+  #waiter: Waiter | undefined;
   #term: Lock | undefined;
 
   readonly #calledName: Key;
@@ -38,7 +38,7 @@ export class Election {
     this.#calledName = name;
     checkOptions('a lock', options);
     this.#locks = locks;
-    this.#key = Uint8Array.from(checkedKeyBytes(name));
+    this.#key = typeof name === 'string' ? checkedKeyBytes(name) : Uint8Array.from(checkedKeyBytes(name));
     this.#leaseMs = leaseMsOf(options);
   }
 
@@ -49,7 +49,7 @@ export class Election {
   async campaign(value: string, options: LockOptions = {}): Promise<Lock> {
     if (typeof value !== 'string' || !isWellFormed(value))
       throw badArgument("a candidate's value is text, such as its address, without lone surrogates.");
-    if (this.#stopper !== undefined || this.#term?.isHeld() === true)
+    if (this.#waiter !== undefined || this.#term?.isHeld() === true)
       throw badArgument(
         'this candidate campaigns or leads already; call resign() first, or take another db.election().',
       );
@@ -57,27 +57,25 @@ export class Election {
     const { signal, timeoutMs, leaseMs = this.#leaseMs } = withLimitsOf(this.#options, options);
     if (signal !== undefined) checkSignal(signal);
     void this.resign();
-    const stopper = new AbortController();
-    const stop = (): void => stopper.abort(signal?.reason);
-    const stopListening = onAbort(signal, stop);
-    if (signal?.aborted === true) stop();
-    this.#stopper = stopper;
+    let own: Waiter | undefined;
+    const onWaiter = (waiter: Waiter): void => {
+      this.#waiter = own = waiter;
+    };
     try {
-      const term = await this.#locks.lock(this.#key, { timeoutMs, leaseMs, signal: stopper.signal }, value);
+      const term = await this.#locks.lock(this.#key, { timeoutMs, leaseMs, signal }, value, onWaiter);
       // It may have resigned between the grant and this line.
-      if (this.#stopper === stopper) this.#term = term;
+      if (this.#waiter === own) this.#term = term;
       else await term.release();
       return term;
     } finally {
-      stopListening();
-      if (this.#stopper === stopper) this.#stopper = undefined;
+      if (this.#waiter === own) this.#waiter = undefined;
     }
   }
 
   /** Ends this candidate's term. A campaign that still waits fails with `aborted`. It never rejects. */
   async resign(): Promise<void> {
-    this.#stopper?.abort();
-    this.#stopper = undefined;
+    this.#waiter?.abort();
+    this.#waiter = undefined;
     await this.#term?.release();
   }
 

@@ -1,7 +1,6 @@
 import { MemDbError } from '@memdb/protocol';
 import { closedError } from '../request/failures.js';
 import type { Lease } from './lease.js';
-import { leave } from './leaver.js';
 import type { Lock } from './lock.js';
 import type { Host, Party, Plan } from './plan.js';
 
@@ -22,16 +21,15 @@ export class Holder implements Lock, Party {
   #stopper: AbortController | undefined;
   #reasonOfEnd: (() => MemDbError) | undefined;
   /** The calls of `renew` that await a renewal. */
-  readonly #renewals: Set<Renewal> = new Set();
+  #renewals: Set<Renewal> | undefined;
   #lastError: MemDbError | undefined;
   #released: Promise<void> | undefined;
 
-  /** The view must begin with the lease's ticket. Each later holder sees a later version, so its token is greater. */
-  constructor(host: Host, lease: Lease) {
-    this.token = host.view.counter;
+  /** `counter` is that of a version which begins with the lease's ticket. Each later holder sees a later one, so its token is greater. */
+  constructor(host: Host, lease: Lease, counter: number) {
+    this.token = counter;
     this.#host = host;
     this.#lease = lease;
-    host.add(this);
   }
 
   get signal(): AbortSignal {
@@ -56,11 +54,13 @@ export class Holder implements Lock, Party {
   async renew(): Promise<boolean> {
     if (!this.isHeld()) return false;
     this.#host.add(this);
-    return new Promise((resolve, reject) => this.#renewals.add({ resolve, reject }));
+    const renewals = this.#renewals ?? new Set();
+    this.#renewals = renewals;
+    return new Promise((resolve, reject) => renewals.add({ resolve, reject }));
   }
 
   release(): Promise<void> {
-    this.#released ??= leave(this.#host, this.#lease.ticket);
+    this.#released ??= this.#host.leave(this.#lease.ticket);
     this.#end(() => new MemDbError('aborted', 'The lock was released.', { outcome: 'not-applied' }));
     return this.#released;
   }
@@ -74,20 +74,20 @@ export class Holder implements Lock, Party {
     const lease = this.#lease;
     plan.isDue(lease.msAt(1));
     plan.hurryFor(lease.ticket.leaseMs);
-    if (!plan.isDue(lease.msAt(RENEWAL_SHARE)) && this.#renewals.size === 0) return;
-    const renewals = [...this.#renewals];
+    if (!plan.isDue(lease.msAt(RENEWAL_SHARE)) && !this.#renewals?.size) return;
+    const renewals = [...(this.#renewals ?? [])];
     lease.renew(plan, this, (extend) => {
       if (!this.#isStillFirst() || !extend()) return;
       this.#lastError = undefined;
-      for (const renewal of renewals) if (this.#renewals.delete(renewal)) renewal.resolve(true);
+      for (const renewal of renewals) if (this.#renewals?.delete(renewal)) renewal.resolve(true);
     });
   }
 
   onFailure(error: MemDbError, isFinal: boolean): void {
     this.#lastError = error;
     if (isFinal) this.#end(() => error);
-    for (const { reject } of this.#renewals) reject(error);
-    this.#renewals.clear();
+    for (const { reject } of this.#renewals ?? []) reject(error);
+    this.#renewals = undefined;
   }
 
   onClientClosed(): void {
@@ -106,8 +106,8 @@ export class Holder implements Lock, Party {
   #end(reason: () => MemDbError): void {
     if (this.#isEnded) return;
     this.#host.remove(this);
-    for (const { resolve } of this.#renewals) resolve(false);
-    this.#renewals.clear();
+    for (const { resolve } of this.#renewals ?? []) resolve(false);
+    this.#renewals = undefined;
     this.#reasonOfEnd = reason;
     this.#stopper?.abort(reason());
   }

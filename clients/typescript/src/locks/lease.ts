@@ -48,8 +48,8 @@ export class Lease {
     );
   }
 
-  #dated(ticket: Ticket): Ticket {
+  #dated({ holder, leaseMs, value, tag }: Ticket): Ticket {
     const { clock, random } = this.#host.ports;
-    return { ...ticket, nonce: randomId(random, 2), at: Math.floor(clock.wallMs?.() ?? 0) };
+    return { holder, leaseMs, value, tag, nonce: randomId(random, 2), at: Math.floor(clock.wallMs?.() ?? 0) };
   }
 }

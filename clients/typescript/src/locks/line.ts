@@ -4,7 +4,7 @@ import { TIMER_DELAY_MS_MAX } from '../calls/settings.js';
 import { Alarm } from '../connection/alarm.js';
 import type { ClientPorts } from '../ports.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
-import { editLine } from './edit-line.js';
+import { editLine, type LineVersion } from './edit-line.js';
 import { LineView, type Sighting } from './line-view.js';
 import { watchLine } from './line-watch.js';
 import { type Party, Plan, type Wish } from './plan.js';
@@ -62,6 +62,11 @@ export class Line {
     this.#planReview();
   }
 
+  /** Awaits a request for these wishes that was sent before the line was opened. */
+  takeOver(request: Promise<LineVersion>, wishes: readonly Wish[]): void {
+    void this.#await(request, wishes);
+  }
+
   /** Ends all parties, and sends what they leave behind before the client refuses it. */
   close(): void {
     this.#isClosed = true;
@@ -69,7 +74,7 @@ export class Line {
     this.#watch?.abort();
     for (const party of this.#parties) party.onClientClosed();
     const plan = this.#makePlan();
-    if (plan.wishes.length !== 0) void this.#send(plan);
+    if (plan.wishes.length !== 0) this.#send(plan);
   }
 
   #planReview(): void {
@@ -95,7 +100,7 @@ export class Line {
     if (isWatched) this.#watch ??= this.#startWatch();
     else if (this.#watch !== undefined && plan.isDue(this.#watchedMs + WATCH_LINGER_MS)) this.#stopWatch();
     const hasWork = plan.wishes.length !== 0 || (isWatched && this.#isInDoubt);
-    if (hasWork && !this.#isSending && plan.isDue(this.#retryMs)) void this.#send(plan);
+    if (hasWork && !this.#isSending && plan.isDue(this.#retryMs)) this.#send(plan);
     if (plan.wakeMs === Number.POSITIVE_INFINITY) this.#alarm.stop();
     else this.#alarm.start(Math.min(Math.ceil(plan.wakeMs - plan.nowMs), TIMER_DELAY_MS_MAX), this.#review);
     if (this.#parties.size !== 0 || this.#watch !== undefined || this.#isSending) return;
@@ -104,16 +109,19 @@ export class Line {
   };
 
   /** A new ticket may be refused for its size. That must not fail the others, so after a failure they go first. */
-  async #send({ wishes, shortestLeaseMs }: Plan): Promise<void> {
+  #send({ wishes, shortestLeaseMs }: Plan): void {
     const others = wishes.filter((wish) => !addsTicket(wish));
     const sent = this.#failures !== 0 && others.length !== 0 ? others : wishes;
     const edits = sent.flatMap(({ edit }) => edit ?? []);
-    const timeoutMs = Math.min(this.#calls.timeoutOf(undefined), Math.ceil(shortestLeaseMs / 2));
+    void this.#await(editLine(this.#calls, this.#key, edits, limitOfRequest(this.#calls, shortestLeaseMs)), sent);
+  }
+
+  async #await(request: Promise<LineVersion>, sent: readonly Wish[]): Promise<void> {
     this.#isSending = true;
     this.#isInDoubt = false;
     this.#watchedCounter = -1;
     try {
-      const { tickets, counter } = await editLine(this.#calls, this.#key, edits, { timeoutMs });
+      const { tickets, counter } = await request;
       if (counter > this.#watchedCounter) this.view.show(tickets, counter);
       this.#failures = 0;
       for (const { done } of sent) done();
@@ -165,6 +173,11 @@ export class Line {
     this.#watch?.abort();
     this.#watch = undefined;
   }
+}
+
+/** A request must leave time to renew such a lease after it has hung. */
+export function limitOfRequest(calls: Calls, leaseMs: number): { readonly timeoutMs: number } {
+  return { timeoutMs: Math.min(calls.timeoutOf(undefined), Math.ceil(leaseMs / 2)) };
 }
 
 function addsTicket({ edit }: Wish): boolean {

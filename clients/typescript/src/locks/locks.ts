@@ -1,44 +1,53 @@
-import { byteText, LOCK_LEASE_MS_MIN, lockTag } from '@memdb/protocol';
+import { Buffer } from 'node:buffer';
+import { LOCK_LEASE_MS_MIN } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { integerOptionInRange } from '../calls/settings.js';
+import { Alarm } from '../connection/alarm.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { CasOptions, Key, LockOptions, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
 import { Line } from './line.js';
-import { LineView, type Sighting } from './line-view.js';
+import type { Sighting } from './line-view.js';
 import type { Lock } from './lock.js';
+import { LockHost, type LockTable } from './lock-host.js';
 import { type LeaderListener, Observer } from './observer.js';
 import type { WaitLimits } from './patience.js';
 import { claimPeriod } from './period.js';
-import type { Host } from './plan.js';
 import { Waiter } from './waiter.js';
 import { WaiterReports } from './waiter-reports.js';
 
 const [LEASE_MS_DEFAULT, LEASE_MS_MAX] = [10_000, 1_000_000_000];
+/** The share of its lease after which a call is no longer alone. A waiter's first report is due a quarter later, and a renewal at a third. */
+const ALONE_SHARE: number = 1 / 8;
 const SIGHTINGS_MAX = 1024;
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** The locks of one client. It has a `Line` for each that is in use. */
-export class Locks {
-  readonly #calls: Calls;
-  readonly #ports: ClientPorts;
-  readonly #reports: WaiterReports;
-  readonly #lines: Map<string, Line> = new Map();
+/** The locks of one client. Each that is in use has a `Line`, or a call that is alone. */
+export class Locks implements LockTable {
+  readonly calls: Calls;
+  readonly ports: ClientPorts;
+  readonly reports: WaiterReports;
+  readonly lines: Map<string, Line> = new Map();
+  readonly loners: Map<string, LockHost> = new Map();
+  readonly #alarm: Alarm;
+  #dueMs = 0;
   /** The holders last seen of locks that have no line, the oldest first. So repeated tries outwait a dead one. */
   readonly #sightings: Map<string, Sighting> = new Map();
   #isClosed = false;
 
   constructor(calls: Calls, dispatcher: Dispatcher, ports: ClientPorts) {
-    this.#reports = new WaiterReports(dispatcher, ports);
-    this.#calls = calls;
-    this.#ports = ports;
+    this.reports = new WaiterReports(dispatcher, ports);
+    this.#alarm = new Alarm(ports.timers);
+    this.calls = calls;
+    this.ports = ports;
   }
 
-  lock(name: Key, options: LockOptions, value?: string): Promise<Lock> {
-    return this.#wait(name, options, true, value) as Promise<Lock>;
+  /** `onWaiter` is given the means to abort the wait. */
+  lock(name: Key, options: LockOptions, value?: string, onWaiter?: (waiter: Waiter) => void): Promise<Lock> {
+    return this.#wait(name, options, true, value, onWaiter) as Promise<Lock>;
   }
 
   tryLock(name: Key, options: LockOptions): Promise<Lock | undefined> {
@@ -47,7 +56,7 @@ export class Locks {
 
   async claimPeriod(name: Key, periodMs: number, options: OperationOptions): Promise<boolean> {
     checkOptions('this call', options);
-    return claimPeriod(this.#calls, this.#ports, name, periodMs, options);
+    return claimPeriod(this.calls, this.ports, name, periodMs, options);
   }
 
   /** With `isBrief` a cluster that does not answer is an error. Throws MemDbError for invalid arguments. */
@@ -61,60 +70,75 @@ export class Locks {
   /** Releases the locks that are held, and ends all waits. */
   close(): void {
     if (this.#isClosed) return;
+    this.#alarm.stop();
+    this.#openLines();
     this.#isClosed = true;
-    for (const [text, line] of this.#lines) {
+    for (const [text, line] of this.lines) {
       line.close();
-      this.#lines.delete(text);
+      this.lines.delete(text);
     }
   }
 
-  #wait(name: Key, options: LockOptions, queues: boolean, value: string | undefined): Promise<Lock | undefined> {
+  #wait(
+    name: Key,
+    options: LockOptions,
+    queues: boolean,
+    value: string | undefined,
+    onWaiter?: (waiter: Waiter) => void,
+  ): Promise<Lock | undefined> {
     return new Promise((resolve, reject) => {
-      const claim = { leaseMs: leaseMsOf(options), ...this.#limitsOf(options, !queues), value, queues };
+      const leaseMs = leaseMsOf(options);
+      const { timeoutMs, retriesMs, signal } = this.#limitsOf(options, !queues);
       const host = this.#hostOf(name);
-      host.add(new Waiter(host, claim, resolve, reject));
+      const waiter = new Waiter(host, { leaseMs, timeoutMs, retriesMs, signal, value, queues }, resolve, reject);
+      onWaiter?.(waiter);
+      if (this.lines.has(host.name) || this.loners.has(host.name)) host.add(waiter);
+      else {
+        host.enterAlone(waiter);
+        this.#openLinesWithin(Math.min(timeoutMs, Math.floor(leaseMs * ALONE_SHARE)));
+      }
     });
   }
 
   #limitsOf(options: LockOptions, isBrief: boolean): WaitLimits {
     if (this.#isClosed) throw closedError();
     checkOptions('a lock', options);
-    const timeoutMs = this.#calls.timeoutOf(options as OperationOptions);
+    const timeoutMs = this.calls.timeoutOf(options as OperationOptions);
     const { signal } = options;
     return { timeoutMs: options.timeoutMs ?? NEVER, retriesMs: isBrief ? timeoutMs : NEVER, signal };
   }
 
-  /** A lock that was lost may be released long after its line has gone, so a party finds the line anew for each use. */
-  #hostOf(name: Key): Host {
-    const key = Uint8Array.from(checkedKeyBytes(this.#calls.prefix.stored(name)));
-    const text = byteText(key);
-    const lines = this.#lines;
-    const ports = this.#ports;
-    return {
-      ports,
-      reports: this.#reports,
-      tag: lockTag(key),
-      get view(): LineView {
-        return lines.get(text)?.view ?? new LineView(ports.clock, undefined);
-      },
-      add: (party) => {
-        const line = lines.get(text) ?? (this.#isClosed ? undefined : this.#openLine(key, text));
-        if (line === undefined) party.onFailure(closedError(), true);
-        else line.add(party);
-      },
-      remove: (party) => lines.get(text)?.remove(party),
-    };
+  #hostOf(name: Key): LockHost {
+    const key = checkedKeyBytes(this.calls.prefix.stored(name));
+    return new LockHost(this, typeof name === 'string' ? key : Buffer.from(key));
+  }
+
+  lineOf({ key, name }: LockHost): Line | undefined {
+    return this.lines.get(name) ?? (this.#isClosed ? undefined : this.#openLine(key, name));
+  }
+
+  /** One timer serves all calls that are alone: it opens their lines, which then time their limits, reports and renewals. */
+  #openLinesWithin(delayMs: number): void {
+    const dueMs = this.ports.clock.monotonicMs() + delayMs;
+    if (this.#alarm.isRunning && this.#dueMs <= dueMs) return;
+    this.#dueMs = dueMs;
+    this.#alarm.start(delayMs, () => this.#openLines());
+  }
+
+  #openLines(): void {
+    for (const host of this.loners.values()) this.lineOf(host);
   }
 
   #openLine(key: Uint8Array, text: string): Line {
     const sightings = this.#sightings;
-    const line = new Line(this.#calls, this.#ports, key, sightings.get(text), () => {
-      this.#lines.delete(text);
+    const line = new Line(this.calls, this.ports, key, sightings.get(text), () => {
+      this.lines.delete(text);
       if (line.view.first !== undefined) sightings.set(text, line.view.first);
       if (sightings.size > SIGHTINGS_MAX) sightings.delete(sightings.keys().next().value as string);
     });
     sightings.delete(text);
-    this.#lines.set(text, line);
+    this.lines.set(text, line);
+    this.loners.get(text)?.moveInto(line);
     return line;
   }
 }

@@ -30,9 +30,11 @@ export class Patience {
     this.#limits = limits;
     this.#beganMs = clock.monotonicMs();
     this.#giveUp = giveUp;
-    this.end = onAbort(signal, () =>
-      giveUp(new MemDbError('aborted', 'The wait was aborted.', { outcome: 'not-applied', cause: signal?.reason })),
-    );
+    this.end = onAbort(signal, () => this.abort(signal?.reason));
+  }
+
+  abort(cause?: unknown): void {
+    this.#giveUp(new MemDbError('aborted', 'The wait was aborted.', { outcome: 'not-applied', cause }));
   }
 
   /** Gives up if the time is over, and returns whether it has. */

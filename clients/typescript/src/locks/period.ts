@@ -29,7 +29,8 @@ export async function claimPeriod(
     const nonce = randomId(random, 2);
     const ticket = { holder, nonce, leaseMs: 2 * periodMs, value: `${beginMs}`, tag: lockTag(key), at: nowMs };
     const { tickets } = await editLine(calls, key, [...before, { verb: 'take', ticket }], options);
-    return tickets[0] as Ticket;
+    // The repeat of a claim may find that it has lapsed.
+    return tickets[0] ?? ticket;
   };
   const last = await claim(nowMs);
   if (last.holder === holder) return true;

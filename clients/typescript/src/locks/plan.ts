@@ -1,7 +1,7 @@
 import type { MemDbError } from '@memdb/protocol';
 import type { ClientPorts } from '../ports.js';
 import { type LineView, lapseMsOf } from './line-view.js';
-import type { Edit } from './tickets.js';
+import type { Edit, Ticket } from './tickets.js';
 import type { WaiterReports } from './waiter-reports.js';
 
 /** A call of this client that concerns a lock: it waits, holds, leaves or observes. */
@@ -23,6 +23,8 @@ export interface Host {
   /** Adds a party unless it is there, and has all parties reviewed at the end of this turn. */
   add(party: Party): void;
   remove(party: Party): void;
+  /** Takes a ticket out of the line, and resolves after the first attempt. */
+  leave(ticket: Ticket): Promise<void>;
 }
 
 export interface Wish {

@@ -2,12 +2,11 @@ import type { MemDbError } from '@memdb/protocol';
 import { closedError } from '../request/failures.js';
 import { Holder } from './holder.js';
 import { Lease } from './lease.js';
-import { leave } from './leaver.js';
 import { SignsOfLife } from './line-view.js';
 import type { Lock } from './lock.js';
 import { Patience, type WaitLimits } from './patience.js';
-import type { Host, Party, Plan } from './plan.js';
-import type { Ticket } from './tickets.js';
+import type { Host, Party, Plan, Wish } from './plan.js';
+import type { Edit, Ticket } from './tickets.js';
 
 /** A waiter whose turn comes within this share of its lease needs no renewal first. */
 const FRESH_SHARE: number = 1 / 2;
@@ -46,17 +45,40 @@ export class Waiter implements Party {
     this.#patience = new Patience(host.ports.clock, claim, (error) => this.#giveUp(error));
     this.#signs = new SignsOfLife(host.ports.clock);
     this.#lease = new Lease(host, claim.leaseMs, claim.value);
-    if (claim.queues) host.reports.add(this);
   }
 
   get ticket(): Ticket {
     return this.#lease.ticket;
   }
 
+  /** The edit that brings its ticket into the line. */
+  get entry(): Wish & { readonly edit: Edit } {
+    const { ticket } = this.#lease;
+    const { queues } = this.#claim;
+    const done = (): void => {
+      this.#patience.onAnswer();
+      if (this.#state === 'new') this.#state = queues || this.#host.view.placeOf(ticket) === 0 ? 'inside' : 'outside';
+    };
+    return { party: this, edit: { verb: queues ? 'join' : 'take', ticket }, done };
+  }
+
+  /** Ends the wait, if the lease is fresh enough. `counter` is that of a version which begins with this very ticket. */
+  grant(counter: number, nowMs: number): Holder | undefined {
+    if (nowMs >= this.#lease.msAt(FRESH_SHARE) || !this.#end()) return undefined;
+    const holder = new Holder(this.#host, this.#lease, counter);
+    this.#resolve(holder);
+    return holder;
+  }
+
+  abort(): void {
+    this.#patience.abort();
+  }
+
   review(plan: Plan): void {
     const { view } = this.#host;
     const place = view.placeOf(this.#lease.ticket);
     if (this.#patience.runsOut(plan)) return;
+    if (this.#claim.queues) this.#host.reports.add(this);
     if (this.#state === 'inside' && (place === undefined || plan.isDue(this.#turnEndMs))) this.#beginAnew();
     if (this.#state === 'outside' && view.first === undefined) this.#beginAnew();
     if (this.#state === 'new') this.#enter(plan);
@@ -75,18 +97,16 @@ export class Waiter implements Party {
   }
 
   #enter(plan: Plan): void {
-    const { ticket } = this.#lease;
-    const { queues } = this.#claim;
-    plan.send(this, { verb: queues ? 'join' : 'take', ticket }, () => {
-      this.#patience.onAnswer();
-      if (this.#state === 'new') this.#state = queues || this.#host.view.placeOf(ticket) === 0 ? 'inside' : 'outside';
-    });
+    const { edit, done } = this.entry;
+    plan.send(this, edit, done);
   }
 
   #takeTurn(plan: Plan): void {
     const lease = this.#lease;
-    if (this.#host.view.beginsWith(lease.ticket) && plan.nowMs < lease.msAt(FRESH_SHARE)) {
-      if (this.#end()) this.#resolve(new Holder(this.#host, lease));
+    const { view } = this.#host;
+    const holder = view.beginsWith(lease.ticket) ? this.grant(view.counter, plan.nowMs) : undefined;
+    if (holder !== undefined) {
+      this.#host.add(holder);
       return;
     }
     this.#turnEndMs = Math.min(this.#turnEndMs, plan.nowMs + lease.ticket.leaseMs);
@@ -94,7 +114,7 @@ export class Waiter implements Party {
   }
 
   #beginAnew(): void {
-    if (this.#host.view.placeOf(this.#lease.ticket) !== undefined) void leave(this.#host, this.#lease.ticket);
+    if (this.#host.view.placeOf(this.#lease.ticket) !== undefined) void this.#host.leave(this.#lease.ticket);
     this.#lease = new Lease(this.#host, this.#claim.leaseMs, this.#claim.value);
     this.#state = 'new';
     this.#turnEndMs = Number.POSITIVE_INFINITY;
@@ -102,7 +122,7 @@ export class Waiter implements Party {
 
   #giveUp(error: MemDbError): void {
     if (!this.#end()) return;
-    void leave(this.#host, this.#lease.ticket);
+    void this.#host.leave(this.#lease.ticket);
     this.#reject(error);
   }
 

@@ -25,7 +25,7 @@ function createTimers(): Timers {
 }
 
 /** How many random words are drawn from the system at once. */
-const RANDOM_BUFFER_WORDS = 64;
+const RANDOM_BUFFER_WORDS = 1024;
 
 function createRandom(): Random {
   const words = new Uint32Array(RANDOM_BUFFER_WORDS);

@@ -4,11 +4,10 @@ import {
   isTicketId,
   LOCKS_REPORTED,
   type LockTicket,
-  lockEditCommand,
   MemDbError,
   textBytes,
 } from '@memdb/protocol';
-import { type CommandRelay, sendCommands } from '../calls/send-commands.js';
+import { sendCommands } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
 import { checkedReply, optional, readBytes } from '../collections/replies.js';
 import { noLockError } from '../locks/tickets.js';
@@ -80,7 +79,7 @@ export async function clusterLocks(
  * its next renewal.
  */
 export async function breakLock(
-  client: CommandRelay,
+  client: Client,
   key: Uint8Array,
   which: 'holder' | 'all',
   options?: OperationOptions,
@@ -91,8 +90,7 @@ export async function breakLock(
   if (line === undefined) throw noLockError(key);
   const removed = which === 'all' ? line : line.slice(0, 1);
   const edits = removed.map((ticket) => ({ verb: 'leave', ticket }) as const);
-  if (edits.length !== 0)
-    checkedReply((await sendCommands(client, key, [lockEditCommand(key, edits)], true, options))[0]);
+  if (edits.length !== 0) await client.admin.editLock(key, edits, options);
   return removed.map((ticket) => showTicket(ticket, undefined));
 }
 

@@ -115,8 +115,9 @@ final class LockLine {
     List<LockPlan.Wish> others = plan.wishes.stream().filter(wish -> !wish.addsTicket()).toList();
     List<LockPlan.Wish> sent = failures > 0 && !others.isEmpty() ? others : plan.wishes;
     long timeoutMs = Math.min(engine.settings.timeoutMs(), plan.shortestLeaseMs / 2);
+    List<LockRequests.Edit> edits = sent.stream().map(LockPlan.Wish::edit).toList();
     SerialCall<Optional<LockRequests.View>> call =
-        new SerialCall<>(engine, LockRequests.edit(key, sent.stream().map(LockPlan.Wish::edit).toList()), timeoutMs);
+        new SerialCall<>(engine, LockRequests.edit(key, edits, engine.connections.format), timeoutMs);
     call.isUrgent = true;
     isSending = true;
     isOutdated = false;

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
 
 /** Encodes the requests of locks, and decodes their replies (protocol/PROTOCOL.md#locks). */
 final class LockRequests {
-  /** The script of protocol/src/lock-line.ts, which explains its verbs. A test keeps the two equal. */
+  /** The script of protocol/src/lock-line.ts, for clusters of format 8. A test keeps the two equal. */
   static final String SCRIPT = """
     local text, line = redis.call('get', KEYS[1]), {}
     if text then
@@ -45,7 +45,12 @@ final class LockRequests {
     redis.call('set', KEYS[1], text)
     return text""";
   private static final int REPORTED_MAX = 1024;
+  /** The first cluster format in which a change edits a line. */
+  private static final int FORMAT_OF_CHANGES = 9;
+  /** The fixed fields of that change: no condition, the effect "line", no expiry, and the value after it. */
+  private static final String CHANGE_HEAD = "\0\5\1\2";
 
+  /** In a change, each is its ordinal. */
   enum Verb { JOIN, TAKE, RENEW, LEAVE, EVICT }
 
   record Edit(Verb verb, LockTicket ticket) {}
@@ -56,8 +61,13 @@ final class LockRequests {
   private LockRequests() {}
 
   /** Applies the edits, if any, and returns the line after them; nothing if the key holds another value. */
-  static SerialRequest<Optional<View>> edit(byte[] key, List<Edit> edits) {
+  static SerialRequest<Optional<View>> edit(byte[] key, List<Edit> edits, int format) {
     String tag = Integer.toUnsignedString(KeyHash.of(key, 0));
+    if (format >= FORMAT_OF_CHANGES && !edits.isEmpty()) {
+      String change = edits.stream().map(edit -> edit.verb().ordinal() + ticketOf(edit, edits.size() == 1, tag))
+          .collect(Collectors.joining("\n", CHANGE_HEAD, ""));
+      return SerialRequest.changeLine(key, Arguments.bytes(change), (value, stamp) -> view(value, stamp.counter()));
+    }
     String json = edits.stream().map(edit -> json(edit, tag)).collect(Collectors.joining(",", "[", "]"));
     Command<String> command = edits.isEmpty()
         ? new Command<>("get", key, Elements.TEXT)
@@ -86,7 +96,21 @@ final class LockRequests {
     return requests;
   }
 
-  /** Nodes recognize a lock by its first bytes, which depend on the order of these fields. A value is digits. */
+  /**
+   * Nodes know a line by the order of the first two fields. A ticket that leaves alone is sent whole, so that a node
+   * need only compare it with the key's value. A value is digits.
+   */
+  private static String ticketOf(Edit edit, boolean isAlone, String tag) {
+    LockTicket ticket = edit.ticket();
+    if (edit.verb() == Verb.EVICT || (edit.verb() == Verb.LEAVE && !isAlone)) {
+      return "{\"holder\":\"" + ticket.holder() + "\",\"nonce\":\"" + ticket.nonce() + "\"}";
+    }
+    return "{\"at\":" + ticket.atMs() + ",\"nonce\":\"" + ticket.nonce() + "\",\"leaseMs\":" + ticket.leaseMs()
+        + ",\"holder\":\"" + ticket.holder() + "\",\"tag\":" + tag
+        + (ticket.value() == null ? "" : ",\"value\":\"" + ticket.value() + "\"") + "}";
+  }
+
+  /** The first bytes of the line that the script writes depend on the order of these fields. */
   private static String json(Edit edit, String tag) {
     LockTicket ticket = edit.ticket();
     return "{\"verb\":\"" + edit.verb().name().toLowerCase(Locale.ROOT) + "\",\"ticket\":{\"holder\":\""

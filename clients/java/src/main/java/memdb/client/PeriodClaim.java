@@ -53,10 +53,13 @@ final class PeriodClaim extends Call<Boolean> {
   private void claim(long beginMs, List<LockRequests.Edit> before, Consumer<LockTicket> onFirst) {
     List<LockRequests.Edit> edits = new ArrayList<>(before);
     edits.add(new LockRequests.Edit(LockRequests.Verb.TAKE, ticket.withValue(Long.toString(beginMs))));
-    SerialCall<Optional<LockRequests.View>> call = new SerialCall<>(engine, LockRequests.edit(key, edits), timeoutMs);
+    SerialCall<Optional<LockRequests.View>> call =
+        new SerialCall<>(engine, LockRequests.edit(key, edits, engine.connections.format), timeoutMs);
     running = call;
+    // The repeat of a claim may find that it has lapsed.
+    Consumer<LockRequests.View> onView = view -> onFirst.accept(view.first() == null ? ticket : view.first());
     call.startInside(
-        reply -> reply.ifPresentOrElse(view -> onFirst.accept(view.first()), () -> fail(LockRequests.noLock(key))),
+        reply -> reply.ifPresentOrElse(onView, () -> fail(LockRequests.noLock(key))),
         this::fail);
   }
 }

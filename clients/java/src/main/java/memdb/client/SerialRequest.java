@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.Base64;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /** An encoded serial operation and its reply reader. Each attempt writes the id into the body at {@code idAt}. */
@@ -44,6 +45,19 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   static SerialRequest<ChangeResult> change(byte[] key, Change change) {
     Expiry ttl = Expiry.after(change.ttlMs);
     return onKey(Wire.CHANGE, 0, key, ttl, NOTHING, change.encode(), frame -> changeResult(frame, change));
+  }
+
+  /** A change that edits a lock. The reader gets the key's value after it, or null. */
+  static <T> SerialRequest<T> changeLine(byte[] key, byte[] change, BiFunction<byte[], Stamp, T> reader) {
+    return onKey(Wire.CHANGE, 0, key, Expiry.NEVER, NOTHING, change, frame -> {
+      BodyReader body = frame.body();
+      Stamp stamp = body.stamp();
+      body.flag();
+      boolean hasValue = body.flag();
+      body.zeros(2);
+      body.u53();
+      return reader.apply(body.finish(hasValue ? body.bytes(body.remaining()) : null), stamp);
+    });
   }
 
   static <T> SerialRequest<T> execute(byte[] key, byte[] commands, Function<Frame, T> reader) {

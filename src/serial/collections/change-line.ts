@@ -1,0 +1,58 @@
+import { databaseAt, SerialContent } from '@memdb/protocol';
+import { editLine, editLoneTicket } from '../../model/edit-line.js';
+import type { Span } from '../../model/span.js';
+import type { ProposalDraft } from '../draft.js';
+import type { SerialOperation } from '../operation.js';
+import type { ResultKind } from '../result.js';
+import type { Progress } from '../state-machine.js';
+import type { ProposalCommandRunner } from './commands.js';
+import { LOCK_WRITER } from './growth-limits.js';
+
+/** For parsing a line and writing it anew. So the edits of a long line share turns with other work, as commands do. */
+const FUEL_PER_BYTE = 2;
+
+type Limits = Pick<ProposalCommandRunner, 'growth' | 'pages' | 'isTurnOver'>;
+
+/** Applies a `change` that edits a lock to the draft, and sets the kind of its result. Hot path. */
+export function changeLine(draft: ProposalDraft, operation: SerialOperation, limits: Limits): Progress {
+  const { result, change } = operation;
+  if (draft.head.isCollection) {
+    result.kind = 'wrong-type';
+    return 'done';
+  }
+  const value = draft.hasValue ? draft.value : undefined;
+  let line: Span | ResultKind | undefined = editLoneTicket(value, change.value);
+  if (line === undefined) {
+    if (limits.isTurnOver) return 'later';
+    limits.pages.work.spent += FUEL_PER_BYTE * ((value?.length ?? 0) + change.value.length);
+    line = editLine(value, change.value);
+  }
+  result.kind = typeof line === 'string' ? line : (refusalOf(line, value, operation, limits) ?? store(draft, line));
+  return 'done';
+}
+
+/** The limits are those of a command, but a full node or application still lets a lock be taken, renewed and released. */
+function refusalOf(
+  line: Span,
+  before: Span | undefined,
+  operation: SerialOperation,
+  { growth }: Limits,
+): ResultKind | undefined {
+  if (line.length === 0) return undefined;
+  const { key, valueBytesMax } = operation;
+  const bytes = line.length - (before?.length ?? 0);
+  if (bytes > 0 && line.length > valueBytesMax) return 'too-long';
+  if (!growth.isWithinApplication(operation, bytes)) return 'database-full';
+  const database = databaseAt(key.view, key.start, key.length);
+  return growth.refusalOf(bytes, before === undefined, LOCK_WRITER, database, undefined);
+}
+
+function store(draft: ProposalDraft, line: Span): 'applied' {
+  const { head } = draft;
+  head.content = line.length === 0 ? SerialContent.tombstone : SerialContent.value;
+  head.expiresAtMs = 0;
+  if (line.length !== 0) head.hasRoot = false;
+  draft.value.pointToSame(line);
+  draft.onReplaced('change');
+  return 'applied';
+}
