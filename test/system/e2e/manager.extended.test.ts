@@ -146,7 +146,7 @@ test.serial(
     await feed.next(({ type, nodes }) => type === 'state' && nodes.length === 3);
     await api.call('DELETE', '/keys/unknown');
     const reported = await feed.next(({ type }) => type === 'event');
-    t.regex(reported.event.message, /asked for delete/);
+    t.regex(reported.event.message, /deleted a key/);
     const later = await api.watch(hello.cursor);
     t.teardown(() => later.close());
     const resumed = await later.next(({ type }) => type === 'hello');
