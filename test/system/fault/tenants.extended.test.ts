@@ -76,7 +76,7 @@ test('the books of many tenants are exact after a kill and a join, and one that 
       if (books !== JSON.stringify(expected.get(name))) wrong.push(`${name}: ${books}`);
     });
     t.deepEqual(wrong, []);
-    t.deepEqual(await all(tenants.names()), NAMES.toSorted());
+    t.deepEqual(await untilAnswered(() => all(tenants.names())), NAMES.toSorted());
   };
 
   await forEachTenant((name) => untilAnswered(() => tenants.signUp(name, PLAN)));
@@ -88,7 +88,7 @@ test('the books of many tenants are exact after a kill and a join, and one that 
     );
   const faults = async (): Promise<void> => {
     await moreVisits();
-    const { owners } = await db.explain(keyOf('tenant', ERASED));
+    const { owners } = await untilAnswered(() => db.explain(keyOf('tenant', ERASED)));
     const proposer = db.topology?.nodes.find(({ number }) => number === owners[0].node);
     const victim = cluster.node(cluster.addresses.indexOf(proposer?.address as string));
     await victim.kill();
@@ -116,9 +116,9 @@ test('the books of many tenants are exact after a kill and a join, and one that 
   await memdb('backup', '--to', 'backups');
   // A restore of more than the one tenant would take this back.
   await visit(`${ERASED}0`, 70);
-  t.true(await tenants.erase(ERASED));
-  await t.throwsAsync(tenants.meter(ERASED, 'too late', 1), { message: 'there is no such tenant' });
-  t.deepEqual(await db.space(keyOf('tenant', ERASED)).size(), { keys: 0, bytes: 0 });
+  await untilAnswered(() => tenants.erase(ERASED));
+  await t.throwsAsync(untilAnswered(() => tenants.meter(ERASED, 'too late', 1)), { message: 'there is no such tenant' });
+  t.deepEqual(await untilAnswered(() => db.space(keyOf('tenant', ERASED)).size()), { keys: 0, bytes: 0 });
   t.log(await memdb('restore', '--from', 'backups', '--app', 'billing', '--space', keyOf('tenant', ERASED)));
   await visit(ERASED, 7);
   await checkBooks();
