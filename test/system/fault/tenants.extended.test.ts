@@ -117,7 +117,10 @@ test('the books of many tenants are exact after a kill and a join, and one that 
   // A restore of more than the one tenant would take this back.
   await visit(`${ERASED}0`, 70);
   await untilAnswered(() => tenants.erase(ERASED));
-  await t.throwsAsync(untilAnswered(() => tenants.meter(ERASED, 'too late', 1)), { message: 'there is no such tenant' });
+  await t.throwsAsync(
+    untilAnswered(() => tenants.meter(ERASED, 'too late', 1)),
+    { message: 'there is no such tenant' },
+  );
   t.deepEqual(await untilAnswered(() => db.space(keyOf('tenant', ERASED)).size()), { keys: 0, bytes: 0 });
   t.log(await memdb('restore', '--from', 'backups', '--app', 'billing', '--space', keyOf('tenant', ERASED)));
   await visit(ERASED, 7);

@@ -50,7 +50,8 @@ import { CommitQueue } from './commit-queue.js';
 import type { Keyspace } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import { EntryScan, type ListNames } from './entries.js';
-import type { StandardSchema } from './json-codec.js';
+import { asPartOfCall } from './home.js';
+import type { StandardSchema, Updates } from './json-codec.js';
 import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison } from './key-calls.js';
 import { runManyCommands } from './many-commands.js';
@@ -62,12 +63,11 @@ import { type RangeRow, RangeScan, readBytesRow, readTextRow } from './ranges/ra
 import { atomicRanges } from './ranges/range-sources.js';
 import { expiryWords, type RootKey, type Words } from './root-key.js';
 import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
-import { asPartOfCall } from './space-calls.js';
 import type { Transaction } from './transaction.js';
 import { TransactionRun } from './transaction.js';
 import { TransactionCall } from './transaction-call.js';
 
-/** The calls of a space or an atomic database. Each is a few Redis commands on one stored key, and so is linearizable. */
+/** The calls of a space or an atomic database. Each request is a few Redis commands on one stored key, and so is atomic. */
 export abstract class AtomicKeys implements Keyspace {
   readonly #root: RootKey;
 
@@ -198,7 +198,7 @@ export abstract class AtomicKeys implements Keyspace {
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
     const root = this.#root;
-    const run: SharedUpdates['run'] = (key, work, options) =>
+    const run: Updates['run'] = (key, work, options) =>
       root.home.run(options, (shared, given) => {
         const { calls, ports } = root;
         shared.updates ??= new SharedUpdates({

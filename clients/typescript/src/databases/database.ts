@@ -2,13 +2,12 @@ import { DATABASES } from '@memdb/protocol';
 import { checkedOptions } from '../calls/arguments.js';
 import type { KeyWatch } from '../calls/key-watch.js';
 import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
-import type { EntriesOptions, Key, OperationOptions, QuorumGetOptions, WatchOptions } from '../options.js';
+import type { EntriesOptions, OperationOptions, WatchOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
-import type { QuorumGetResult } from '../request/quorum-result.js';
 import type { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import type { JsonValues } from './json-values.js';
-import type { KeyCalls } from './key-calls.js';
+import type { KeyCalls, QuorumKeyCalls } from './key-calls.js';
 import type { DeleteRangeOptions } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import type { RangeRow, RangeScan } from './ranges/range-scan.js';
@@ -39,11 +38,9 @@ export interface Keyspace extends KeyCalls {
 }
 
 /** The keys that Redis clients see after `SELECT`; get one with `db.database(number)`. */
-export interface Database extends Keyspace {
+export interface Database extends Keyspace, QuorumKeyCalls {
   /** The number with which the handle was made. */
   readonly number: number;
-  /** An atomic database refuses it, since its keys have no replicas of their own. */
-  quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult>;
 }
 
 /** The methods of spaces and databases that return a promise. */

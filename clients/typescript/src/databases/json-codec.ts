@@ -1,6 +1,7 @@
 import { isDate } from 'node:util/types';
 import type { ErrorCodeName } from '@memdb/protocol';
 import { MemDbError } from '@memdb/protocol';
+import type { CasOptions, Key } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
@@ -29,6 +30,14 @@ interface SchemaIssue {
 export interface Encoded<Output> {
   readonly text: string;
   readonly value: Output;
+}
+
+/** Runs the function of an update on a key's bytes. */
+export type UpdateWork<Result> = (bytes: Uint8Array | undefined) => Promise<Encoded<Result>>;
+
+/** Runs such work until its result is stored. */
+export interface Updates {
+  run<Result>(key: Key, work: UpdateWork<Result>, options: CasOptions | undefined): Promise<Result>;
 }
 
 /** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */

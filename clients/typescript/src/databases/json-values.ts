@@ -14,14 +14,12 @@ import { badArgument } from '../request/failures.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
-import type { Database } from './database.js';
-import type { StandardSchema, Updater } from './json-codec.js';
+import type { StandardSchema, Updater, Updates } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
-import type { KeyCalls } from './key-calls.js';
+import type { QuorumKeyCalls } from './key-calls.js';
 import { checkedResults, resultsOf } from './many-keys.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeFolder, RangeScan, type RangeSource } from './ranges/range-scan.js';
-import type { SharedUpdates } from './shared-updates.js';
 
 /** The result of a typed `quorumGet`. The answers of the single replicas stay text, since an old one need not match the schema. */
 export interface JsonQuorumResult<Output> extends Omit<QuorumGetResult, 'value' | 'mostUpToDate'> {
@@ -39,12 +37,9 @@ export interface JsonRow<Output> {
 /** See `Calls.whenReady`. */
 type WhenReady = Calls['whenReady'];
 
-type TypedKeys = Pick<Database, keyof KeyCalls | 'quorumGet'>;
-type Updates = Pick<SharedUpdates, 'run'>;
-
 /** The keys of a space or a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
-  readonly #keys: TypedKeys;
+  readonly #keys: QuorumKeyCalls;
   readonly #codec: JsonCodec<Output, Input>;
   readonly #updates: Updates;
   readonly #ranges: RangeSource;
@@ -62,7 +57,7 @@ export class JsonValues<Output, Input = Output> {
   }
 
   constructor(
-    keys: TypedKeys,
+    keys: QuorumKeyCalls,
     updates: Updates,
     ranges: RangeSource,
     whenReady: WhenReady,

@@ -9,13 +9,14 @@ import type {
   Key,
   KeysOptions,
   OperationOptions,
+  QuorumGetOptions,
   ReadOptions,
   SetOptions,
   Value,
   WriteOptions,
 } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
-import type { Version } from '../request/quorum-result.js';
+import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 
 /** The result of `db.compareAndSet`. */
 export interface CompareAndSetResult {
@@ -55,4 +56,9 @@ export interface KeyCalls {
   setOf(key: Key): SetOf;
   sortedSet(key: Key): SortedSet;
   list(key: Key): List;
+}
+
+export interface QuorumKeyCalls extends KeyCalls {
+  /** An atomic database refuses it, since its keys have no replicas of their own. */
+  quorumGet(key: Key, options?: QuorumGetOptions): Promise<QuorumGetResult>;
 }

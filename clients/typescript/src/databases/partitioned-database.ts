@@ -47,7 +47,7 @@ import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
 import type { StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
-import type { CompareAndSetResult, Comparison, KeyCalls } from './key-calls.js';
+import type { CompareAndSetResult, Comparison, QuorumKeyCalls } from './key-calls.js';
 import { checkedResults, failed, forManyKeys, resultsOf } from './many-keys.js';
 import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
@@ -56,7 +56,7 @@ import { partitionedRanges } from './ranges/range-sources.js';
 import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
 import type { Space } from './space.js';
 
-type MainStore = Pick<Database, keyof KeyCalls | 'quorumGet'> & { space(name: Key): Space };
+type MainStore = QuorumKeyCalls & { space(name: Key): Space };
 
 /** One of the databases 0 to 15. Its keys are those of the client, behind the prefix of the database. */
 export class PartitionedDatabase implements Database {

@@ -5,10 +5,11 @@ import type { CasOptions, Key, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { pause } from '../request/retry.js';
 import { bytesOf } from '../request/text.js';
+import { asPartOfCall } from './home.js';
+import type { Updates, UpdateWork } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
-import { asPartOfCall } from './space-calls.js';
 import { pauseAfterConflicts, TURN_MS_MAX } from './transaction-call.js';
-import { Update, type UpdateRun, type UpdateWork } from './update.js';
+import { Update, type UpdateRun } from './update.js';
 
 /** Like `cas`, but the key keeps the expiry that it has at that moment. */
 export type ReplaceValue = (
@@ -58,7 +59,7 @@ const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
  *
  * Invariant: **a run counts only once the value that it got is known to have been the key's**.
  */
-export class SharedUpdates {
+export class SharedUpdates implements Updates {
   readonly #context: Context;
   readonly #lines: Map<string, Line> = new Map();
 

@@ -3,15 +3,8 @@ import type { OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { abortedBeforeStartError, behindError } from '../request/failures.js';
 import { onAbort } from '../request/on-abort.js';
+import { type CallWork, PART_OF_CALL, type SharedWork } from './home.js';
 import { KeyTurns } from './key-turns.js';
-import type { CallWork, SharedWork } from './root-key.js';
-
-/** Marks the options of a request that belongs to a running call. It must not wait for a `drop`, which waits for that call. */
-export const PART_OF_CALL: unique symbol = Symbol('part of a call');
-
-export function asPartOfCall<Options extends object>(options: Options): Options {
-  return { ...options, [PART_OF_CALL]: true };
-}
 
 interface Waiter {
   readonly isDrop: boolean;
@@ -96,7 +89,7 @@ export class SpaceCalls {
       };
       const giveUp = (): void => {
         leave();
-        const awaited = isDrop ? 'the earlier calls on its space' : 'a drop of its space';
+        const awaited = isDrop ? 'the earlier calls on its space' : 'a drop of its space, which waits for running transactions; inside one, use only tx';
         reject(signal?.aborted === true ? abortedBeforeStartError(signal) : behindError(timeoutMs, awaited));
         this.#goOn(space);
       };

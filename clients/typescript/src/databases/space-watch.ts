@@ -12,9 +12,9 @@ import { pollLogs, type SendPoll, type WatchSource } from '../calls/watch-source
 import { arrayOf, checkedReply, readNumber } from '../collections/replies.js';
 import type { OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import { asPartOfCall } from './home.js';
 import { listOrderedNames } from './ordered-names.js';
 import type { Claim, RootKey, Words } from './root-key.js';
-import { asPartOfCall } from './space-calls.js';
 import { WatchedKeys } from './watched-keys.js';
 
 /** By name, with one character for each byte. */

@@ -10,13 +10,14 @@ import { badArgument } from '../request/failures.js';
 import { nameCalls } from '../request/tracing.js';
 import { AtomicKeys } from './atomic-keys.js';
 import type { ListNames } from './entries.js';
+import { asPartOfCall, type CallWork, type Home } from './home.js';
 import type { QueryNames } from './names-page.js';
 import { listOrderedNames } from './ordered-names.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { RangeScan } from './ranges/range-scan.js';
 import { partitionedRanges } from './ranges/range-sources.js';
-import { type AtomicContext, type CallWork, type Home, RootKey, type Words } from './root-key.js';
-import { asPartOfCall, type SpaceCalls } from './space-calls.js';
+import { type AtomicContext, RootKey, type Words } from './root-key.js';
+import type { SpaceCalls } from './space-calls.js';
 import { SpaceWatch } from './space-watch.js';
 
 export interface SpaceSize {
@@ -55,8 +56,8 @@ class SpaceHome implements Home {
 }
 
 /**
- * Keys that change together; get one with `db.space(name)`. A space exists while it has a key, and an absent one is empty. Every call
- * is linearizable. Calls fail with `wrong-type` if the name is that of another value (`docs/reference/spaces.md`).
+ * Keys that change together; get one with `db.space(name)`. A space exists while it has a key, and an absent one is empty. A call
+ * of one request is atomic, unlike `deleteRange` and listings. Calls fail with `wrong-type` if the name is that of another value (`docs/reference/spaces.md`).
  */
 export class Space extends AtomicKeys {
   /** The name with which the handle was made. */

@@ -8,7 +8,7 @@ import { inTime } from '../request/in-time.js';
 import { backoffMs, pause } from '../request/retry.js';
 import { runCallback } from '../request/tracing.js';
 import type { CommitQueue, Turn } from './commit-queue.js';
-import { asPartOfCall } from './space-calls.js';
+import { asPartOfCall } from './home.js';
 import type { TransactionRun } from './transaction.js';
 
 /** The pause after the first conflict, and the longest. */

@@ -8,11 +8,9 @@ import type { CasOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { onAbort } from '../request/on-abort.js';
 import { runCallback } from '../request/tracing.js';
-import type { Encoded } from './json-codec.js';
+import type { Encoded, UpdateWork } from './json-codec.js';
 import { unfinishedError } from './transaction-call.js';
 
-/** Runs the function of an update on a key's bytes. */
-export type UpdateWork<Result> = (bytes: Uint8Array | undefined) => Promise<Encoded<Result>>;
 type Lifetime = Pick<CasOptions, 'ttlMs' | 'expiresAt'>;
 
 /** One run of a function: the bytes that it got, and what it has returned or else thrown. */
