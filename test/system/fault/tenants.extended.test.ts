@@ -112,6 +112,7 @@ test('the books of many tenants are exact after a kill and a join, and one that 
   t.log(
     `${TENANTS} tenants, ${5 * seen.visits} transactions in ${seconds.toFixed(0)} s; ${seen.failures} calls failed and were repeated; the longest took ${seen.longestMs.toFixed(0)} ms`,
   );
+  await checkBooks();
 
   await memdb('backup', '--to', 'backups');
   // A restore of more than the one tenant would take this back.
