@@ -14,6 +14,7 @@ import type { Fault } from '../saboteur.js';
 import { Saboteur } from '../saboteur.js';
 import { measureBusyLosses } from './busy-loss.js';
 import { LOSSES, measureLostNodes } from './lost-node.js';
+import { countUnknownWrites } from './shared-keys.js';
 
 const [CALM_MS, GRACE_MS, FAULT_MS, PAUSE_MS] = [6000, 3000, 13_000, 20];
 const DATABASE = 16;
@@ -36,8 +37,11 @@ const FAULTS: Readonly<Record<string, (p: number, a: number, b: number) => Fault
   lossy: (p, a, b) => ({ dials: [...bothWays(p, a), ...bothWays(p, b)], lostPercent: 20 }),
   'hung-disk': (p) => ({ hungDisk: p }),
 };
-const FULL_SPEED = 'full-speed';
-const CHOICES = { loads: [...Object.keys(LOSSES), FULL_SPEED, ...Object.keys(FAULTS)], peers: Object.keys(CONTENDERS) };
+const [FULL_SPEED, SHARED_KEYS] = ['full-speed', 'shared-keys'];
+const CHOICES = {
+  loads: [...Object.keys(LOSSES), FULL_SPEED, SHARED_KEYS, ...Object.keys(FAULTS)],
+  peers: Object.keys(CONTENDERS),
+};
 
 function bothWays(one: number, other: number): [number, number][] {
   return [
@@ -67,6 +71,7 @@ export const faults: Part = {
     const [losses, partial] = [LOSSES, FAULTS].map((faults) => names.filter((name) => name in faults));
     if (losses.length !== 0) await measureLostNodes(context, losses, peers);
     if (names.includes(FULL_SPEED) && peers.includes('memdb')) await measureBusyLosses(context);
+    if (names.includes(SHARED_KEYS) && peers.includes('memdb')) await countUnknownWrites(context);
     if (partial.length !== 0 && peers.includes('memdb')) await measureMemdb(context, partial);
     // Go does not sync through the C library.
     const ofEtcd = partial.filter((name) => name !== 'hung-disk');
