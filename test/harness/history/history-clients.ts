@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, MemDbError } from '@memdb/client';
 import { seededRandom } from '../support/seed.js';
 import { HistoryCounters } from './history-counters.js';
@@ -33,7 +34,7 @@ export class HistoryClients {
   /** Retired keys that wait for reuse, oldest first, and keys that are being reused. */
   readonly #resting: { readonly key: string; readonly sinceMs: number }[] = [];
   readonly #reused: Set<string> = new Set();
-  readonly #counters: HistoryCounters = new HistoryCounters();
+  readonly #counters: HistoryCounters = new HistoryCounters(seededRandom('history counters'), sleep);
   readonly #done: Promise<unknown>;
   #processes: number;
   #names = 0;

@@ -1,9 +1,8 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { checkLinearizable, type SequentialModel, type Verdict } from '../simulator/checks/linearizability.js';
-import { seededRandom } from '../support/seed.js';
+import type { SimRandom } from '../simulator/world/sim-random.js';
 import type { HistoryLine } from './history-line.js';
 
-const random = seededRandom('history counters');
 /** Operations on one counter, before another takes its place. An unknown outcome counts as several: each doubles the checker's work. */
 const [COUNTER_OPERATIONS_MAX, UNKNOWN_WEIGHT] = [120, 30];
 const AMOUNT_MAX = 1_000_000;
@@ -15,11 +14,20 @@ type CounterRequest = Pick<HistoryLine, 'operation' | 'arguments'>;
 export class HistoryCounters {
   #number = 0;
   #operations = 0;
+  readonly #random: SimRandom;
+  readonly #pause: (ms: number) => Promise<void>;
+  readonly #prefix: string;
+
+  constructor(random: SimRandom, pause: (ms: number) => Promise<void>, prefix = '') {
+    this.#random = random;
+    this.#pause = pause;
+    this.#prefix = prefix;
+  }
 
   /** Makes one operation. `now` is the history's clock. */
   async run(client: Client, process: number, now: () => number): Promise<HistoryLine> {
     if (this.#operations++ >= COUNTER_OPERATIONS_MAX) [this.#number, this.#operations] = [this.#number + 1, 0];
-    const [key, request, start] = [`counter-${this.#number}`, pick(), now()];
+    const [key, request, start] = [`${this.#prefix}counter-${this.#number}`, pick(this.#random), now()];
     try {
       const result = await send(client, key, request);
       return { process, key, ...request, result, outcome: 'ok', start, end: now() };
@@ -28,13 +36,13 @@ export class HistoryCounters {
       const outcome = request.operation === 'counter.get' ? 'not-applied' : error.outcome;
       const end = outcome === 'unknown' ? null : now();
       if (outcome === 'unknown') this.#operations += UNKNOWN_WEIGHT;
-      await new Promise((resolve) => setTimeout(resolve, REFUSED_PAUSE_MS));
+      await this.#pause(REFUSED_PAUSE_MS);
       return { process, key, ...request, result: null, outcome, start, end };
     }
   }
 }
 
-function pick(): CounterRequest {
+function pick(random: SimRandom): CounterRequest {
   const dice = random.between(0, 1);
   const amount = 1 + random.below(AMOUNT_MAX);
   if (dice < 0.35) return { operation: 'counter.get', arguments: {} };

@@ -6,6 +6,7 @@ import { type BareClient, type BareReply, LEVEL } from '../bare-client.js';
 import { Incidents } from '../collections/incidents.js';
 import { BareConnections, replyOrLoss } from '../connections.js';
 import { readScan } from '../read-scan.js';
+import { ExactCounters } from './exact-counters.js';
 import { Program } from './program.js';
 
 const [COUNTERS, ADDS_MAX, TIMEOUT_MS] = [6, 30, 1000];
@@ -21,6 +22,8 @@ const [SETTLE_MS, STEP_MS] = [25_000, 250];
 export class EndingCounters extends Incidents {
   override readonly judgeMs: number = 3 * SETTLE_MS;
   readonly #program: Program;
+  readonly #second: Program;
+  readonly #exact: ExactCounters;
   readonly #connections: BareConnections;
   readonly #lives: CounterLife[] = [];
   readonly #inUse: CounterLife[] = [];
@@ -34,6 +37,8 @@ export class EndingCounters extends Incidents {
   constructor(context: WorkloadContext) {
     super(context, 'ending', 1);
     this.#program = new Program(context, 'ending.client', false, context.options.tenancy.key);
+    this.#second = new Program(context, 'ending.second', false, context.options.tenancy.key);
+    this.#exact = new ExactCounters(context, this.random, (ms) => this.pause(ms), context.options.tenancy.prefix);
     this.#connections = new BareConnections(context.world, 'ending.bare', context.options.tenancy.key);
     if (this.#hasWatcher) void this.#watch();
   }
@@ -62,6 +67,7 @@ export class EndingCounters extends Incidents {
       random.chance(0.25) && this.#delete(life),
       random.chance(0.03) && this.#scan(),
       this.#read(random.pick(this.#lives)),
+      this.#exact.call(random.pick([this.#program, this.#second]).db),
     ]);
     await this.#read(life);
   }
@@ -188,7 +194,9 @@ export class EndingCounters extends Incidents {
       return wrong && `${wrong.name} cannot be read, or the watcher has another value`;
     });
     await this.#scan();
-    await Promise.all(this.#lives.map(({ name }) => this.#program.db.counter(name).delete({ timeoutMs: SETTLE_MS })));
+    this.#exact.judge();
+    const names = [...this.#lives.map(({ name }) => name), ...this.#exact.names];
+    await Promise.all(names.map((name) => this.#program.db.counter(name).delete({ timeoutMs: SETTLE_MS })));
     await this.#until(async () => {
       const holder = cluster.members.find((name) => {
         const { entries = 0, registers = 0 } = cluster.node(name).store?.stats() ?? {};
@@ -196,7 +204,7 @@ export class EndingCounters extends Incidents {
       });
       return holder && `${holder} keeps records of deleted counters`;
     });
-    await this.#program.db.close();
+    await Promise.all([this.#program.db.close(), this.#second.db.close()]);
   }
 
   async #until(problemOf: () => Promise<string | undefined>): Promise<void> {

@@ -6,6 +6,7 @@ import type { WorkloadContext } from '../../run/workload.js';
 import type { SimPorts } from '../../world/sim-world.js';
 import { Incidents } from '../collections/incidents.js';
 import { applicationClient, operatorOptions } from './application-access.js';
+import { ExactCounters } from './exact-counters.js';
 import { Program } from './program.js';
 import { RECIPES_APPLICATION, Recipes } from './recipes.js';
 
@@ -21,6 +22,7 @@ export class Limiters extends Incidents {
   override readonly judgeMs: number = 60_000;
   readonly #programs: Program[];
   readonly #ports: SimPorts;
+  readonly #exact: ExactCounters = new ExactCounters(this.context, this.random, (ms) => this.pause(ms), '');
   readonly #all: Limiter[] = [];
   readonly #inUse: Limiter[] = [];
   #tenant: Client | undefined;
@@ -63,6 +65,7 @@ export class Limiters extends Incidents {
     await Promise.all([
       ...Array.from({ length: random.pick([1, 1, 1, 4]) }, () => this.#tryAdd(limiter)),
       this.#recipes?.stage(),
+      this.#exact.call(random.pick(this.#programs).db),
     ]);
   }
 
@@ -98,6 +101,7 @@ export class Limiters extends Incidents {
 
   async judge(): Promise<void> {
     const { world, broken } = this.context;
+    this.#exact.judge();
     await this.#recipes?.judge('all');
     await Promise.all(
       this.#all.map(async ({ ledger, clients }) => {
