@@ -2,7 +2,7 @@ import test from 'ava';
 import { huntAll } from './hunt-all.js';
 import type { Hunt } from './hunt-mutant.js';
 
-const CAUGHT: Hunt = { caught: { seed: 1, seeds: 1, broken: 'a write is lost' }, unsound: [] };
+const CAUGHT: Hunt = { caught: { seed: 1, broken: 'a write is lost' }, unsound: [] };
 
 async function endAfter(second: () => Promise<Hunt>): Promise<string> {
   const lines: string[] = [];

@@ -26,10 +26,10 @@ export async function huntAll(
   return caught === mutants.length && unsound.size === 0 ? 0 : 1;
 }
 
-function line(name: string, workload: string | undefined, { caught }: Hunt): string {
+function line(name: string, workload: string | undefined, { caught, seeds }: Hunt): string {
   const load = workload === undefined ? '' : ` of the load ${workload}`;
-  if (caught === undefined) return `SURVIVED ${name} for all seeds${load}`;
-  const { seed, seeds, broken } = caught;
+  if (caught === undefined) return `SURVIVED ${name} for ${seeds === undefined ? 'its test' : `${seeds} seeds${load}`}`;
+  const { seed, broken } = caught;
   const how = seed === undefined ? 'by a test' : `after ${seeds} seeds, seed ${seed}${load}`;
   return `caught ${name} ${how}: ${broken.split('\n')[0].slice(0, TEXT_MAX)}`;
 }

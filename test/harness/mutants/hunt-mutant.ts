@@ -7,8 +7,6 @@ import { mutantOf } from './mutants.js';
 export interface Caught {
   /** Undefined if a test has caught it. */
   readonly seed?: number;
-  /** Seeds run until it was caught. */
-  readonly seeds?: number;
   /** The first failure that the mutant caused. */
   readonly broken: string;
 }
@@ -18,6 +16,8 @@ export interface Hunt {
   readonly caught: Caught | undefined;
   /** Seeds that fail without the mutant too. They indicate a real bug, and do not count as catching it. */
   readonly unsound: readonly string[];
+  /** How many seeds have run; undefined in a hunt by a test. */
+  readonly seeds?: number;
 }
 
 /** Caches the results of seeds without any mutant, since most mutants are caught by the same few seeds. */
@@ -37,12 +37,13 @@ export class BaselineRuns {
   }
 }
 
-/** Runs the mutant's load until a seed fails with the mutant and passes without it. */
+/** Runs the mutant's load until a seed fails with the mutant and passes without it. It begins no seed after `msMax`. */
 export async function huntMutant(
   name: string,
   seedsMax: number,
   processes: number,
   sound: BaselineRuns,
+  msMax: number = Number.POSITIVE_INFINITY,
 ): Promise<Hunt> {
   const { workload, encryption, test } = mutantOf(name);
   if (test !== undefined) return huntByTest(name, test);
@@ -50,7 +51,8 @@ export async function huntMutant(
   const unsound: string[] = [];
   let caught: Caught | undefined;
   const left = seedsToTry(readCatchingSeeds()[name], seedsMax);
-  const isOver = (): boolean => left.length === 0;
+  const endMs = performance.now() + msMax;
+  const isOver = (): boolean => left.length === 0 || performance.now() > endMs;
   let seeds = 0;
   try {
     while (caught === undefined && !isOver()) {
@@ -63,7 +65,7 @@ export async function huntMutant(
       });
       for (const { seed, broken } of suspects) {
         const alone = await sound.brokenBy({ seed, workload, encryption });
-        if (alone === undefined) caught ??= { seed, seeds, broken: broken[0] };
+        if (alone === undefined) caught ??= { seed, broken: broken[0] };
         else
           unsound.push(
             `npm run sim -- --seed ${seed}${workload === undefined ? '' : ` --workload ${workload}`}${encryption ? ' --encryption on' : ''}: ${alone}`,
@@ -73,5 +75,5 @@ export async function huntMutant(
   } finally {
     pool.close();
   }
-  return { caught, unsound };
+  return { caught, unsound, seeds };
 }

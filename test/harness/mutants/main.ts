@@ -1,4 +1,4 @@
-/** `npm run mutants [-- NAME... --seeds K --processes P --record --since COMMIT --sample N]`: every planted bug is caught by the simulator (docs/design/testing.md). */
+/** `npm run mutants [-- NAME... --seeds K --minutes M --processes P --record --since COMMIT --sample N]`: every planted bug is caught by the simulator (docs/design/testing.md). */
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
@@ -9,7 +9,8 @@ import { huntAll } from './hunt-all.js';
 import { BaselineRuns, type Hunt, huntMutant } from './hunt-mutant.js';
 import { MUTANTS } from './mutants.js';
 
-const SEEDS_MAX = 500;
+/** A mutant has survived when its hunt has reached one of these. */
+const [SEEDS_MAX, MINUTES_MAX] = [500, 10];
 
 process.exitCode = await main(process.argv.slice(2));
 
@@ -19,6 +20,7 @@ async function main(args: readonly string[]): Promise<number> {
     allowPositionals: true,
     options: {
       seeds: { type: 'string' },
+      minutes: { type: 'string' },
       processes: { type: 'string' },
       record: { type: 'boolean' },
       since: { type: 'string' },
@@ -26,6 +28,7 @@ async function main(args: readonly string[]): Promise<number> {
     },
   });
   const seedsMax = Number(values.seeds ?? SEEDS_MAX);
+  const minutes = Number(values.minutes ?? MINUTES_MAX);
   const processes = Number(values.processes ?? availableParallelism());
   const unknown = names.filter((name) => !MUTANTS.some((mutant) => mutant.name === name));
   if (unknown.length > 0) {
@@ -36,9 +39,9 @@ async function main(args: readonly string[]): Promise<number> {
   const candidates = changed === undefined ? MUTANTS : mutantsIn(changed.split('\n'));
   const left = candidates.filter(({ name }) => names.length === 0 || names.includes(name));
   const size = Math.min(left.length, Number(values.sample ?? left.length));
-  if (![size, seedsMax, processes].every((count) => Number.isInteger(count) && count > 0)) {
+  if (![size, seedsMax, minutes, processes].every((count) => Number.isInteger(count) && count > 0)) {
     console.error(
-      'there is nothing to hunt: no mutant is chosen, or --sample, --seeds or --processes is no positive number',
+      'there is nothing to hunt: no mutant is chosen, or --sample, --seeds, --minutes or --processes is no positive number',
     );
     return 2;
   }
@@ -46,7 +49,7 @@ async function main(args: readonly string[]): Promise<number> {
     size === left.length ? left : Array.from({ length: size }, () => left.splice(randomInt(left.length), 1)[0]);
   const sound = new BaselineRuns();
   const hunt = async (name: string): Promise<Hunt> => {
-    const result = await huntMutant(name, seedsMax, processes, sound);
+    const result = await huntMutant(name, seedsMax, processes, sound, 60_000 * minutes);
     if (result.caught?.seed !== undefined && values.record) recordCatchingSeed(name, result.caught.seed);
     return result;
   };
