@@ -220,6 +220,7 @@ test('a node that meets an older release waits, says why, and logs no epoch and 
   await world.play(world.nowMs + 30_000);
   t.regex(`${cluster.node('n1').notReadyReason()}`, /has format 7.*Stop node 3 .* or start the earlier one here again/);
   t.deepEqual([MEMBERS.map(stateOf), MEMBERS.map((name) => old.formatAt(name))], [before, [7, 7, 7]]);
+  t.regex((await memdb(cluster, ['nodes'])).text, /format 7/);
   t.deepEqual(cluster.fatalTexts(), []);
   cluster.crash('n3');
   old.formats.clear();
