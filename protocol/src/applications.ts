@@ -75,8 +75,8 @@ export interface ApplicationsReport extends WireApplications {
     readonly databases: readonly number[];
     readonly names: readonly string[];
     /** The names are those of the access keys without a range. */
-    readonly ranges?: readonly KeyWithRange[];
-    readonly leaderlessNames?: readonly string[];
+    readonly ranges: readonly KeyWithRange[];
+    readonly leaderlessNames: readonly string[];
   };
   /** Where Redis clients reach this node. */
   readonly redis?: { readonly host: string; readonly port: number; readonly isEncrypted: boolean } | undefined;

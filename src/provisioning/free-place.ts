@@ -26,7 +26,7 @@ export async function requireFreeName(
     throw inUse(
       `an access key in the keys file is named ${name}. Make it and its data an application with --take-over ${name}`,
     );
-  if (granted.some(({ names, leaderlessNames }) => (takenOver === undefined ? names : leaderlessNames)?.includes(name)))
+  if (granted.some(({ names, leaderlessNames }) => (takenOver === undefined ? names : leaderlessNames).includes(name)))
     throw inUse(`an access key in the keys file is named ${name}, or writes ${prefix}. Remove it`);
   if (view.absent.length > 0) await requireAllPartitions(client, `${name} is not created`);
   for (const scan of [client.keysBytes({ prefix, timeoutMs }), client.countersBytes({ prefix, timeoutMs })])

@@ -2,7 +2,6 @@ import { isDeepStrictEqual } from 'node:util';
 import {
   type DatabaseReport,
   type KeyWithRange,
-  MemDbError,
   parseDatabaseSetting,
   summarizeDatabases,
   type WireSetting,
@@ -16,8 +15,6 @@ import type { RegistryOptions, RegistryView } from './application-registry.js';
 /** The access key with `atomic_from` that has this id in the keys file of every node. Throws `CliError` if there is none. */
 export function keyToTakeOver(id: string, { byNode }: RegistryView): KeyWithRange {
   const lists = [...byNode.values()].map(({ granted }) => granted.ranges);
-  if (!lists.every((list) => list !== undefined))
-    throw new MemDbError('not-supported', 'Taking over an access key needs release 0.7.0 on all nodes (memdb nodes).');
   const [key, ...others] = lists.map((list) => list.find((one) => one.id === id));
   const refuse = (message: string): CliError => new CliError('not-found', ExitCode.failed, message);
   if (!others.every((other) => isDeepStrictEqual(other, key)))

@@ -26,8 +26,8 @@ export interface PreviewOfNode {
   readonly address: string;
   readonly partitionsBefore: number;
   readonly partitionsAfter: number;
-  /** The most partitions that the node holds at once. Nodes before version 0.6.0 leave it out. */
-  readonly partitionsPeak?: number;
+  /** The most partitions that the node holds at once. */
+  readonly partitionsPeak: number;
   /** Number of partitions that the node receives, and their bytes. */
   readonly taken: number;
   readonly bytesTaken: number;
@@ -43,8 +43,8 @@ export interface ReconfigurationPreview {
   readonly copies: number;
   readonly bytes: number;
   readonly nodes: readonly PreviewOfNode[];
-  /** In how many steps the data moves. Nodes before version 0.6.0 leave it out. */
-  readonly steps?: number;
+  /** In how many steps the data moves. */
+  readonly steps: number;
   /** Replicas per partition after the reconfiguration; fewer than `replicationFactor` if there are too few servers. */
   readonly replicas: number;
   readonly replicationFactor: number;

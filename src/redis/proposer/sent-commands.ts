@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { byteText, KEY_BYTES_HARD_MAX, type OutgoingBuffer } from '@memdb/protocol';
 import type { Work } from '../../collections/work.js';
 import { LONG_COMMANDS } from '../../model/long-commands.js';
@@ -125,10 +124,7 @@ export function appendLength(out: OutgoingBuffer, length: number): void {
 
 /** `memdb.rights json`: as the first command, it restricts the scripts and listings of the others. It has no reply. */
 export function rightsCommand({ keyId, grants }: Rights): Words {
-  const json = JSON.stringify([keyId, grants]);
-  // A proposer of release 0.3.0 caches rights by their last bytes, which would be alike for most keys.
-  const digest = createHash('sha256').update(json).digest('base64url').slice(0, 8);
-  return [RIGHTS, textReply(JSON.stringify([keyId, grants, digest]))];
+  return [RIGHTS, textReply(JSON.stringify([keyId, grants]))];
 }
 
 /** Removes a leading `memdb.rights` from the commands, and returns its rights. Hot path. */
