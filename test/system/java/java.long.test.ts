@@ -91,6 +91,7 @@ javaTest('the Java examples and failover tests pass against a real cluster', asy
   await Promise.all([tree.setMany(['a/1', 'a/2', 'b'].map((key) => [key, 'v'])), tree.hash('c').set('f', 'v')]);
   const range = tree.range({ delimiter: '/' });
   await range.next().finally(() => tree.close());
+  await db.space('tenants:t:acme').set('plan', 'pro');
   const victim = nodes[0].pid ?? 0;
   const properties = {
     'cluster.url': url,

@@ -103,9 +103,10 @@ final class Calls {
   }
 
   Call<Long> deleteRange(Range range, Option[] options) {
-    new Choices("deleteRange", Choices.CONSISTENCY, options);
+    Choices choices = new Choices("deleteRange", Choices.CONSISTENCY, options);
     Option[] copied = options.clone();
-    return new DeleteRange(engine, range, copied, keys -> deleteMany(keys, key -> key, copied));
+    return new DeleteRange(engine, range, copied, keys -> deleteMany(keys, key -> key, copied),
+        keys -> new DeleteMany(engine, keys, key -> serial(Command.dropSpace(written(key)).map(had -> null), choices)));
   }
 
   Call<Long> add(byte[] name, long amount, boolean subtracts, CounterTerms terms, Option[] options) {

@@ -63,7 +63,7 @@ final class Command<T> {
   }
 
   <R> Request<Answer<R>> query(Function<Resp, R> read) {
-    byte[] commands = encode();
+    byte[] commands = encode(words);
     byte[] body = KeyRequests.head(Consistency.SERIAL.level, 0, key, commands.length).bytes(commands).finish();
     Function<Frame, R> reader = resultReader((stamp, reply) -> read.apply(reply));
     return new Request<>(
@@ -76,7 +76,13 @@ final class Command<T> {
 
   /** {@code read} also gets the stamp that the key has after the command. */
   <R> SerialRequest<R> executeStamped(BiFunction<Stamp, Resp, R> read) {
-    return SerialRequest.execute(key, encode(), resultReader(read));
+    return SerialRequest.execute(key, encode(words), resultReader(read));
+  }
+
+  /** Deletes the space at a key. Its result is whether that had keys. */
+  static SerialRequest<Boolean> dropSpace(byte[] key) {
+    byte[] commands = encode(List.of(Arguments.bytes("memdb.drop")));
+    return SerialRequest.executeInSpace(key, commands, resultReader((stamp, reply) -> reply.bool()));
   }
 
   /** Reads the reply to one command. {@code reader} gets the unread frame, unless the RESP reply is an error. */
@@ -99,7 +105,7 @@ final class Command<T> {
     };
   }
 
-  private byte[] encode() {
+  private static byte[] encode(List<byte[]> words) {
     long length = 5;
     for (byte[] word : words) length += 4 + word.length;
     if (length > BYTES_MAX) throw Failures.commandTooLarge(length).here();

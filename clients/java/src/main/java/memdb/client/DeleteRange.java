@@ -15,6 +15,7 @@ final class DeleteRange extends Call<Long> {
   private final Range range;
   private final Option[] ofListing;
   private final Function<List<byte[]>, DeleteMany> deleteMany;
+  private final Function<List<byte[]>, DeleteMany> dropSpaces;
   private final DeletedParts parts;
   /** True during a first listing, which only looks for a slip in the bounds. */
   private boolean isChecking;
@@ -25,7 +26,8 @@ final class DeleteRange extends Call<Long> {
   private Call<?> running;
   private long count;
 
-  DeleteRange(Engine engine, Range range, Option[] options, Function<List<byte[]>, DeleteMany> deleteMany) {
+  DeleteRange(Engine engine, Range range, Option[] options, Function<List<byte[]>, DeleteMany> deleteMany,
+      Function<List<byte[]>, DeleteMany> dropSpaces) {
     super(engine);
     if (Arguments.given("range", range).prefix.length == 0 && range.start.length == 0 && range.end == null) {
       throw Failures.badArgument("deleteRange needs a prefix, a start or an end, so that no slip deletes all keys.");
@@ -43,6 +45,7 @@ final class DeleteRange extends Call<Long> {
     isChecking = parts.needsKeys();
     this.range = range;
     this.deleteMany = deleteMany;
+    this.dropSpaces = dropSpaces;
     ofListing = Arrays.stream(options).filter(option -> !(option instanceof Consistency)).toArray(Option[]::new);
     rows = new RangeCursor(engine, range.withoutValues(), ofListing);
   }
@@ -74,7 +77,8 @@ final class DeleteRange extends Call<Long> {
       start();
       return;
     }
-    run(deleteMany.apply(keys).withoutFailing(), results -> onDeleted(results, key.isEmpty()));
+    run(deleteMany.apply(keys).withoutFailing(),
+        results -> onDeleted(results, key.isEmpty(), engine.connections.format >= Wire.FORMAT_OF_SPACES));
     keys = new ArrayList<>();
   }
 
@@ -103,15 +107,21 @@ final class DeleteRange extends Call<Long> {
         && (range.end == null || Arrays.compareUnsigned(key, range.end) < 0);
   }
 
-  private void onDeleted(List<KeyResult<Void>> results, boolean isLast) {
+  private void onDeleted(List<KeyResult<Void>> results, boolean isLast, boolean mayHaveSpaces) {
     List<MemDbException> errors = results.stream().flatMap(result -> result.error().stream()).toList();
     count += results.size() - errors.size();
-    // Only a lock refuses a deletion as WRONG_TYPE, and it stays.
+    // A lock or a space refuses a deletion as WRONG_TYPE. A lock also refuses to be dropped, and stays.
+    List<byte[]> refused = results.stream()
+        .filter(result -> result.error().filter(error -> error.code() == ErrorCode.WRONG_TYPE).isPresent())
+        .map(KeyResult::keyBytes)
+        .toList();
     Optional<MemDbException> worst = errors.stream()
         .filter(error -> error.code() != ErrorCode.WRONG_TYPE)
         .max(Comparator.comparing(one -> one.outcome() == Outcome.UNKNOWN));
     if (worst.isPresent()) stop(worst.orElseThrow());
-    else if (isLast) succeed(count);
+    else if (mayHaveSpaces && !refused.isEmpty()) {
+      run(dropSpaces.apply(refused).withoutFailing(), dropped -> onDeleted(dropped, isLast, false));
+    } else if (isLast) succeed(count);
     else start();
   }
 

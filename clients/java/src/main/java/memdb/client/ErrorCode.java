@@ -50,7 +50,7 @@ public enum ErrorCode {
   COUNTER_OVERFLOW(32, false),
   /** An addition found a value that is not a 64-bit integer, or would make a score NaN. */
   NO_NUMBER(33, false),
-  /** The key holds another type than the call works on: a value, hash, set, sorted set or list. */
+  /** The key holds another type than the call works on: a value, hash, set, sorted set, list or space. */
   WRONG_TYPE(34, false),
   /** The key takes only serial operations. */
   SERIAL_KEY(40, false),

@@ -49,7 +49,7 @@ record RangeMessages(Range range, byte[] keyPrefix) {
       body.skip(keyPrefix.length);
       byte[] key = body.bytes(nameBytes - keyPrefix.length);
       byte[] value = body.bytes(valueBytes);
-      String collection = kind == FOLDER ? null : WatchMessages.COLLECTIONS[kind];
+      String collection = kind == FOLDER ? null : WatchMessages.collectionOf(kind, false);
       rows.add(new RangeRow(key, kind == 0 && range.wantsValues ? value : null, collection, kind == FOLDER));
     }
     boolean isLast = (flags & 1) == 0;

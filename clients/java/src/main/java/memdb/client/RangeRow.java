@@ -36,7 +36,7 @@ public final class RangeRow {
     return Optional.ofNullable(value);
   }
 
-  /** {@return the type of the collection that the key holds: "hash", "set", "zset", "list" or "stream"} */
+  /** {@return the type of the collection that the key holds: "hash", "set", "zset", "list", "stream" or "space"} */
   public Optional<String> collection() {
     return Optional.ofNullable(collection);
   }

@@ -64,6 +64,10 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return onKey(Wire.EXECUTE, 0, key, Expiry.NEVER, NOTHING, commands, reader);
   }
 
+  static <T> SerialRequest<T> executeInSpace(byte[] space, byte[] commands, Function<Frame, T> reader) {
+    return onKey(Wire.SPACE_EXECUTE, 0, space, Expiry.NEVER, NOTHING, commands, reader);
+  }
+
   static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts, Expiry expiry) {
     byte[] body = KeyRequests.headWithAmount(SERIAL, Wire.OPTION_OPERATION, name, amount, subtracts, ID_BYTES)
         .zeros(ID_BYTES).finish();
@@ -124,7 +128,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
 
   /** In the reply to a cas, a change or a tryAdd, the flag "applied" follows the stamp. */
   private Answer<T> answer(Frame frame) {
-    if (opcode == Wire.EXECUTE) return Command.answer(frame, reader);
+    if (opcode == Wire.EXECUTE || opcode == Wire.SPACE_EXECUTE) return Command.answer(frame, reader);
     boolean isConditional = opcode == Wire.CAS || opcode == Wire.CHANGE || opcode == Wire.COUNTER_TRY_ADD;
     boolean isRefused = isConditional && frame.body().peek(Wire.STAMP_BYTES) == 0;
     return new Answer<>(reader.apply(frame), !isRefused, null);

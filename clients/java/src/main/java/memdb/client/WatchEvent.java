@@ -55,7 +55,7 @@ public final class WatchEvent {
 
   /**
    * {@return the type of the collection that the key holds: "hash", "set", "zset", "list", "stream" or
-   * "database"} Such an event has no value. It is empty for all other events.
+   * "space", or "database" for an atomic one} Such an event has no value. It is empty for all other events.
    */
   public Optional<String> collection() {
     return Optional.ofNullable(collection);

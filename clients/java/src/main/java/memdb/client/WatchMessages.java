@@ -19,6 +19,11 @@ final class WatchMessages {
 
   private WatchMessages() {}
 
+  /** The name of a type; null for 0. A space has the number of a database, under a key that is none. */
+  static String collectionOf(int type, boolean isOfAtomicDatabase) {
+    return "database".equals(COLLECTIONS[type]) && !isOfAtomicDatabase ? "space" : COLLECTIONS[type];
+  }
+
   static Request<Reply> request(Ask ask, int partition) {
     int length = 12 + ask.prefix().length + ask.token().length;
     for (byte[] key : ask.due()) length += 2 + key.length;
@@ -50,7 +55,7 @@ final class WatchMessages {
       long expiresAtMs = body.u53();
       byte[] key = body.bytes(keyBytes);
       Version version = new Version(hasValue ? body.bytes(valueBytes) : null, stamp, expiresAtMs);
-      entries.add(new Entry(key, version, COLLECTIONS[type]));
+      entries.add(new Entry(key, version, collectionOf(type, KeyPrefix.databaseOf(key) > 15)));
     }
     return new Reply(isGap, isListing, nowMs, token, entries);
   }

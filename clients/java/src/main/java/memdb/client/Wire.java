@@ -10,6 +10,7 @@ final class Wire {
 
   static final int PING = 0x01;
   static final int TOPOLOGY = 0x02;
+  static final int SPACE_EXECUTE = 0x05;
   static final int GET = 0x10;
   static final int SET = 0x11;
   static final int DELETE = 0x12;
@@ -68,6 +69,7 @@ final class Wire {
 
   /** The oldest cluster format in which this client works. */
   static final int FORMAT_OLDEST = 8;
+  static final int FORMAT_OF_SPACES = 9;
   /** The body of a ping that is a probe. */
   static final byte PROBE_BYTE = 0x3f;
   static final int ALL_REPLIES = 255;

@@ -177,6 +177,26 @@ class ClusterTest {
     }
   }
 
+  /** The TypeScript client has written the space. */
+  @Test
+  void aSpaceIsOfTheWrongTypeAndIsListedWatchedAndDroppedWithItsRange() {
+    try (MemDb inside = MemDb.builder(URL).keyPrefix("tenants:").connectTimeout(Checks.PATIENCE).connect()) {
+      inside.set("t:z", "v");
+      Checks.says("space", refusal(ErrorCode.WRONG_TYPE, () -> inside.get("t:acme")));
+      Checks.says("space", refusal(ErrorCode.WRONG_TYPE, () -> inside.set("t:acme", "v")));
+      Checks.says("space", refusal(ErrorCode.WRONG_TYPE, () -> inside.delete("t:acme")));
+      refusal(ErrorCode.WRONG_TYPE, () -> inside.hash("t:acme").clear());
+      assertEquals(List.of("t:acme", "t:z"), inside.keys("t:").stream().sorted().toList());
+      assertEquals("[t:acme space, t:z=v]", inside.range(Range.prefix("t:")).stream().toList().toString());
+      Watch watch = inside.watch("t:a");
+      assertEquals("GAP", told(watch));
+      assertEquals(Optional.of("space"), watch.next().orElseThrow().collection());
+      assertEquals("SYNCED", told(watch));
+      assertEquals(2, inside.deleteRange(Range.prefix("t:")));
+      assertEquals("DELETE t:acme", told(watch));
+    }
+  }
+
   @Test
   void valuesThatDoNotFitIntoOneReplyAreReadAlone() {
     byte[] key = Arguments.bytes("large");
