@@ -10,8 +10,10 @@ import { startBystander } from '../generators/bystander.js';
 import { keyText, randomOrder, sequentialOrder, valueText } from '../generators/key-space.js';
 import { redisPassword } from '../generators/redis-opening.js';
 import { commandFor, type MemdbPeer, withMemdb } from '../peers/memdb.js';
+import { cpuNanoseconds } from '../usage.js';
+import { atMost, rowOfFigures } from './row.js';
 
-const CHOICES = { loads: ['time', 'growth'], databases: ['0', '16'] };
+const CHOICES = { loads: ['time', 'growth', 'export'], databases: ['0', '16'] };
 const THREE_NODES = { durability: 'sync', nodes: 3, profileDirectory: undefined } as const;
 const [CONNECTIONS, DEPTH] = [6, 500];
 /** Checkpoints and compaction go on for a while after the last write. */
@@ -30,7 +32,7 @@ interface Timing {
 
 export const backups: Part = {
   about:
-    'an encrypted backup, the next after 1 % has changed, and a restore; growth has 0.4 and 4 times the keys in database 0',
+    'an encrypted backup, the next after 1 % has changed, and a restore; growth has 0.4 and 4 times the keys in database 0, and export compares the CPU time of an export with that of a backup',
   choices: CHOICES,
   takesOther: true,
   async measure(context) {
@@ -39,6 +41,7 @@ export const backups: Part = {
     for (const database of loads.includes('time') ? chosen(choices, CHOICES, 'databases') : [])
       await attempt(context, `backup of database ${database}`, () => measureTime(context, Number(database), keys));
     if (loads.includes('growth')) await attempt(context, 'growth of a restore', () => measureGrowth(context, keys));
+    if (loads.includes('export')) await attempt(context, 'export', () => measureExport(context, keys));
   },
 };
 
@@ -61,6 +64,29 @@ async function measureGrowth(context: Context, usualKeys: number): Promise<void>
   context.notes.push(
     `the CPU time of a restore for a key is ${few} and ${many}: ${(micros[1] / micros[0]).toFixed(2)} ×`,
   );
+}
+
+/** The CPU time of the command and the nodes together. */
+async function measureExport(context: Context, keys: number): Promise<void> {
+  const { children } = context;
+  await withMemdb(children, THREE_NODES, async (memdb) => {
+    await setKeys(doorsOf(memdb), 0, sequentialOrder(0, keys), 0);
+    await sleep(SETTLE_MS);
+    const cpuForKey = async (...words: string[]): Promise<number> => {
+      const before = cpuNanoseconds(memdb.pids);
+      // The last line of `times` has the user and system time of the shell's children.
+      const script = ['-c', '"$@" >/dev/null && times', '-', ...commandFor(undefined, undefined), ...words];
+      const child = children.start(words[0], 'bash', script, { env: { MEMDB_URL: memdb.url } });
+      const { code, stdout } = await child.ended;
+      if (code !== 0) throw new Error(child.tail());
+      const times = [...`${stdout}`.matchAll(/(\d+)m([\d.]+)s/g)].slice(-2);
+      const seconds = times.reduce((sum, [, minutes, rest]) => sum + 60 * Number(minutes) + Number(rest), 0);
+      return (1e9 * seconds + cpuNanoseconds(memdb.pids) - before) / keys;
+    };
+    const backup = await cpuForKey('backup', '--to', join(children.makeDirectory('backup'), 'target'));
+    const title = 'CPU for a key of an export';
+    context.rows.push(rowOfFigures(title, 'nanoseconds', 'of a backup', await cpuForKey('export'), backup, atMost(3)));
+  });
 }
 
 /** Returns the figures of the restore. Nodes and commands are those of `checkout`, or else of this one. */

@@ -57,6 +57,8 @@ export type CallerLog = (event: string, fields: LogFields) => void;
 
 /** Runs commands of Redis on the data of a cluster. */
 export interface CommandRunner {
+  /** The runner for the keys in a space. */
+  inSpace(space: Uint8Array): CommandRunner;
   /** Returns one reply per command. Commands on the same key run in order, all others concurrently. */
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]>;
   /** Runs the commands as MULTI and EXEC do. Returns an `Error` if the transaction fails as a whole. */

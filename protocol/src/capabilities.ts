@@ -14,6 +14,8 @@ const FIRST_FORMATS = {
   erasure: 9,
   /** A replica serves `databasePages`. */
   databaseSnapshots: 9,
+  /** A node serves `valueScan`. */
+  valueScans: 9,
   /** Nodes serve `spaceQuery`, `spaceExecute` and `memdb.change`, and `memdb.add` takes an expiry. */
   spaces: 9,
 } as const;

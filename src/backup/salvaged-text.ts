@@ -46,7 +46,7 @@ function percent(part: number, all: number): string {
   return `${Math.max(1, Math.round((part / all) * 100))} %`;
 }
 
-/** Says that a restore leaves out the collection or atomic database with this stored key, and why. */
+/** Says that a restore leaves out the collection, space or atomic database with this stored key, and why. */
 export function describeTorn(key: Uint8Array, owners: DatabaseOwners): string {
   const database = atomicDatabaseOfRoot(key);
   return database === undefined

@@ -23,6 +23,7 @@ export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> =
     contains: 'say whether a key exists',
     keys: 'list keys',
     watch: 'print each change of keys',
+    space: 'list, size or drop spaces',
     counter: 'read or change a counter',
     lock: 'run a command under a lock',
     redis: 'run a Redis command',

@@ -38,7 +38,8 @@ const NO_BYTES = new Uint8Array(0);
 
 /**
  * Merges the scan pages from a majority of replicas, which all begin at the same point of a partition. Calls `present`,
- * in order, with every key whose newest version is a value, and returns how far the result reaches.
+ * in order, with every key whose newest version is a value, and with that version if all pages have it. Returns how far
+ * the result reaches.
  *
  * Only keys that **all** pages cover are merged. Beyond the shortest page, its replica may have a tombstone, or the
  * only version of a key in this majority. The rest comes with the next page, which begins where this one ends.
@@ -49,7 +50,7 @@ const NO_BYTES = new Uint8Array(0);
 export function mergePages(
   pages: readonly ReplicaPage[],
   hashSeed: number,
-  present: (key: Uint8Array) => void,
+  present: (key: Uint8Array, agreed?: ScanEntry) => void,
   includesUncertain = false,
 ): MergedPageEnd {
   const cursors = pages.map((page) => new PageCursor(page, hashSeed));
@@ -71,11 +72,14 @@ export function mergePages(
     let watermark = NO_STAMP;
     let plain: NonPaxosScanEntry | undefined;
     let hasValue = false;
+    let isAgreed = true;
     for (const cursor of cursors) {
       if (cursor.isAtEnd || cursor.position !== position || Buffer.compare(cursor.after, key) !== 0) {
         if (isNewer(cursor.watermark, watermark)) watermark = cursor.watermark;
+        isAgreed = false;
         continue;
       }
+      isAgreed &&= !isNewerEntry(cursor.entry, newest) && !isNewerEntry(newest, cursor.entry);
       if (isNewerEntry(cursor.entry, newest)) newest = cursor.entry;
       if (!cursor.entry.serial && (plain === undefined || isNewerEntry(cursor.entry, plain.entry))) {
         plain = { entry: cursor.entry, watermark: cursor.watermark };
@@ -88,7 +92,8 @@ export function mergePages(
       newest = plain.entry;
     // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page
     // before the deletion arrived, and the other one has purged the deletion since.
-    if (includesUncertain ? hasValue : !newest.absent && isNewerThanPurgeWatermark(newest, watermark)) present(key);
+    if (includesUncertain ? hasValue : !newest.absent && isNewerThanPurgeWatermark(newest, watermark))
+      present(key, isAgreed ? newest : undefined);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };

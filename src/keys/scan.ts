@@ -2,10 +2,12 @@ import {
   appendScanKey,
   counterSeed,
   encodeScanReply,
+  encodeValuePage,
   Namespace,
   OutgoingBuffer,
   type ReplicaPage,
   SCAN_ENTRY_FIXED_BYTES,
+  type ScanEntry,
   type ScanPlace,
   scannedNamespace,
 } from '@memdb/protocol';
@@ -15,6 +17,7 @@ import { PARTITION_END_POSITION } from '../storage/index/hash-table.js';
 import { SCAN_PAGE_BYTES } from './limits.js';
 import { mergePages } from './merge-pages.js';
 import { mayShow } from './readable-names.js';
+import type { ScanValues } from './scan-values.js';
 
 /** About so many stored versions are examined for one reply, and so many in its first wave. */
 const [VERSIONS_PER_REPLY, VERSIONS_OF_FIRST_WAVE] = [8192, 512];
@@ -30,7 +33,11 @@ export interface ScanTerms {
   /** Whether to also list keys that have a value on one replica and a newer deletion on another. */
   readonly includesUncertain: boolean;
   readonly hashSeed: number;
+  /** The reply covers no partition from here on. */
+  readonly endPartition: number;
   readonly partitions: number;
+  /** Set for a `valueScan`. */
+  readonly values: ScanValues | undefined;
   /** An estimate of the versions in a partition, above 0. */
   readonly versionsEach: number;
   /** From then on the client gets what there is, while that can still reach it in time. */
@@ -77,9 +84,9 @@ export class Scan {
   /** The places to read together next, at most `most`. There are none if the reply is long enough. */
   nextWave(): ScanPlace[] {
     const { next } = this;
-    const { partitions, versionsEach, prefix } = this.terms;
-    if (next === undefined || this.#keys.end >= SCAN_PAGE_BYTES / 2) return [];
-    const end = Math.min(partitions, this.#first.partition + VERSIONS_PER_REPLY / versionsEach);
+    const { endPartition, versionsEach, prefix, values } = this.terms;
+    if (next === undefined || this.#keys.end >= SCAN_PAGE_BYTES / 2 || values?.isHalfFull) return [];
+    const end = Math.min(endPartition, this.#first.partition + VERSIONS_PER_REPLY / versionsEach);
     const width = Math.min(end - next.partition, WAVE_BYTES / (REQUEST_BYTES + prefix.length), this.#usefulWidth());
     return Array.from({ length: Math.ceil(width) }, (_, at) => (at === 0 ? next : startOf(next.partition + at)));
   }
@@ -97,7 +104,7 @@ export class Scan {
     const { hashSeed, includesUncertain, partitions } = this.terms;
     const { partition } = place;
     const seed = this.namespace === Namespace.counter ? counterSeed(hashSeed) : hashSeed;
-    const reach = mergePages(pages, seed, (key) => this.#addKey(key), includesUncertain);
+    const reach = mergePages(pages, seed, (key, agreed) => this.#addKey(key, agreed), includesUncertain);
     const { entries } = pages.reduce((most, page) => (page.entries.length > most.entries.length ? page : most));
     this.#entries += entries.length;
     for (const { key, records } of entries)
@@ -105,16 +112,19 @@ export class Scan {
     this.#covered += 1 - place.position / PARTITION_END_POSITION;
     if (reach.kind === 'place') return this.#endWithin({ partition, position: reach.position, after: reach.after });
     this.next = partition + 1 === partitions ? undefined : startOf(partition + 1);
-    return this.#keys.end >= SCAN_PAGE_BYTES;
+    return this.#keys.end >= SCAN_PAGE_BYTES || this.terms.values?.isHalfFull === true;
   }
 
   encode(): Uint8Array {
-    return encodeScanReply(this.next, this.#count, this.#keys.bytes.subarray(0, this.#keys.end));
+    const { values } = this.terms;
+    const reply = encodeScanReply(this.next, this.#count, this.#keys.bytes.subarray(0, this.#keys.end));
+    return values === undefined ? reply : encodeValuePage(reply, values.bytes);
   }
 
-  #addKey(key: Uint8Array): void {
+  #addKey(key: Uint8Array, agreed: ScanEntry | undefined): void {
     if (!mayShow(this.replyTo.target, this.namespace, key)) return;
     appendScanKey(this.#keys, key);
+    this.terms.values?.add(agreed);
     this.#lastKey = key;
     this.#count++;
   }

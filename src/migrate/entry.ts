@@ -6,10 +6,12 @@ import {
   parseDurationMs,
   parseExpiresAtMs,
 } from '@memdb/protocol';
-import { bytesOfElement, type CollectionPart } from './collection-part.js';
+import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { bytesOfElement, type CollectionPart, typeOfPart } from './collection-part.js';
 import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
 import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber, placeOf } from './key-address.js';
 import { libraryName } from './libraries.js';
+import type { SpacePart } from './space-part.js';
 
 export interface StringEntry extends KeyAddress {
   readonly kind: 'key';
@@ -23,15 +25,22 @@ export interface StringEntry extends KeyAddress {
 /** A key with a string, or a part of a key with a collection. */
 export type KeyEntry = StringEntry | CollectionPart;
 
+/** What a key of a store can hold: also a part of a space. */
+export type StoreEntry = KeyEntry | SpacePart;
+
+export function typeOfEntry(entry: StoreEntry): string {
+  return entry.kind === 'key' ? 'string' : typeOfPart(entry);
+}
+
 /** One item to import or export. The code of a library of functions has one character for each byte. */
-export type Entry = KeyEntry | CounterEntry | { readonly kind: 'library'; readonly code: string };
+export type Entry = StoreEntry | CounterEntry | { readonly kind: 'library'; readonly code: string };
 
 /**
  * One item read from an import source, with its location for messages: an entry, the reason why it is invalid or cannot
  * be read, or a key of a type that MemDB lacks.
  */
 export type EntryOrRejection = { readonly place: string } & (
-  | { readonly entry: Entry }
+  | { readonly entry: Entry; readonly beginsExport?: true }
   | { readonly reason: string; readonly address?: KeyAddress; readonly hasChanged?: true }
   | { readonly otherType: string; readonly address: KeyAddress }
 );
@@ -44,9 +53,10 @@ export function describeLibrary(code: string): string {
   return `library ${JSON.stringify(libraryName(code))}`;
 }
 
-/** The bytes of its key, and of its value or elements. */
-export function bytesOfEntry(entry: KeyEntry): number {
+/** The bytes of its key, and of its value, elements or keys. */
+export function bytesOfEntry(entry: StoreEntry): number {
   if (entry.kind === 'key') return entry.key.length + entry.value.length;
+  if (entry.kind === 'space') return entry.entries.reduce((sum, inner) => sum + bytesOfEntry(inner), entry.key.length);
   return entry.elements.reduce((sum, element) => sum + bytesOfElement(element), entry.key.length);
 }
 
@@ -69,6 +79,8 @@ export interface CounterEntry {
   readonly expiresAtMs?: number;
 }
 
+const SPACE_FIELD_NAMES: readonly string[] = ['space', 'spacebase64', 'spaceexpiresat'];
+
 /** The field names of strings and counters, in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
 const FIELD_NAMES: readonly string[] = [
   'key',
@@ -82,6 +94,7 @@ const FIELD_NAMES: readonly string[] = [
   'expiresat',
   'ttl',
   'ttlms',
+  ...SPACE_FIELD_NAMES,
 ];
 
 /** Normalizes a field name, so that "Expires at" and "expires_at" both mean `expiresAt`. */
@@ -97,10 +110,45 @@ export function isFieldName(name: string): boolean {
 export const FIELDS_ADVICE =
   'import takes key (or keyBase64, counter) and value (or valueBase64), and ttl (such as 10m) or expiresAt (such as 2027-01-31T12:00:00Z)';
 
-/** Makes an entry from fields with normalized names. Returns an error message if they are invalid. */
+/**
+ * Makes an entry from fields with normalized names. Returns an error message if they are invalid. A key of a space gives a space with
+ * only that key.
+ */
 export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
   const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
   if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
+  return SPACE_FIELD_NAMES.some((name) => fields.has(name))
+    ? spaceFromFields(fields, nowMs)
+    : ownEntryFromFields(fields, nowMs);
+}
+
+function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: number): SpacePart | string {
+  if (fields.has('space') === fields.has('spacebase64')) return 'it needs either space or spaceBase64';
+  const key = bytesOfField(fields, 'space');
+  if (key === undefined) return 'spaceBase64 is not base64';
+  if (key.length === 0) return 'its space is empty';
+  const store = fields.get('store')?.trim().toLowerCase() || undefined;
+  if (
+    (store ?? 'main') !== 'main' ||
+    (fields.get('database')?.trim() || '0') !== '0' ||
+    placeOf({ key }).database !== 0
+  )
+    return 'a space belongs to the main store, which has no databases';
+  const time = fields.get('spaceexpiresat')?.trim() || undefined;
+  const expiresAtMs = time === undefined ? undefined : parseExpiresAtMs(time);
+  if (typeof expiresAtMs === 'string') return `spaceExpiresAt "${time}" ${expiresAtMs}`;
+  // The keys of a space may have the names of those of an atomic database.
+  const own = [...fields].filter(([name]) => !SPACE_FIELD_NAMES.includes(name) && name !== 'store');
+  const inner = ownEntryFromFields(new Map([...own, ['database', `${PARTITIONED_DATABASES}`]]), nowMs);
+  if (isCounter(fields)) return 'a space has no counters';
+  if (typeof inner === 'string') return inner;
+  if (inner.kind !== 'key' && inner.kind !== 'collection') return 'a space has only keys';
+  const mark = store === 'main' && { isOfMainStore: true as const };
+  const entries = [{ ...inner, database: undefined }];
+  return { kind: 'space', key, expiresAtMs, ...mark, entries, number: 1, hasMore: false };
+}
+
+function ownEntryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
   if (fields.has('library') || fields.has('librarybase64')) {
     const code = fields.size === 1 ? bytesOfField(fields, 'library') : undefined;
     return code === undefined

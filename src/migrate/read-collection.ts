@@ -11,6 +11,7 @@ import {
 } from './collection-part.js';
 import { readStreamState } from './read-groups.js';
 import { listOf, textOf } from './replies.js';
+import type { SpacePart } from './space-part.js';
 import { CollectionError, KeyChangedError, type KeyCommand } from './target/key-commands.js';
 
 /** Reads a collection of any size from MemDB or Redis, with one command after the other. */
@@ -22,7 +23,8 @@ export interface CollectionReader {
   has(name: 'xinfo' | 'hpexpiretime'): boolean;
 }
 
-export interface OpenedCollection {
+/** `Part` is what the key can hold. */
+export interface OpenedCollection<Part = CollectionPart | SpacePart> {
   readonly kind: 'opened';
   readonly key: Uint8Array;
   /** The bytes of the elements that were read so far. */
@@ -30,7 +32,7 @@ export interface OpenedCollection {
   /** Whether those are all. */
   readonly isWhole: boolean;
   /** Nothing if the key has gone. Throws `CollectionError` before the last part if the rest cannot be read. */
-  readonly parts: AsyncIterable<CollectionPart>;
+  readonly parts: AsyncIterable<Part>;
 }
 
 interface Batch {
@@ -49,7 +51,7 @@ export async function openCollection(
   given: CollectionHead,
   server: CollectionReader,
   nowMs: () => number,
-): Promise<OpenedCollection | undefined> {
+): Promise<OpenedCollection<CollectionPart> | undefined> {
   let head = given;
   if (head.type === 'stream' && head.lastId === undefined) {
     const state = await readStreamState((commands) => server.read(commands), nowMs);

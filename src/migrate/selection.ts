@@ -12,6 +12,8 @@ export interface SelectionOptions {
   /** Adds 16 to that number, unless all databases of the access key are atomic. */
   readonly atomic?: boolean | undefined;
   readonly prefix?: string | undefined;
+  /** Only this space. */
+  readonly space?: string | undefined;
 }
 
 /** Which keys of a source are taken, and into which databases of MemDB. Options have the access key's numbers, and targets the cluster's. */
@@ -29,6 +31,7 @@ export class Selection {
   #isZeroOfMainStore: boolean | undefined;
   /** Whether the source has shown a line that is marked as one of a main store. */
   #hasMainStore = false;
+  #hasSpace = false;
   /** With `--database`, the source's database whose keys came first. */
   #first: number | undefined;
   readonly #targets: Set<number>;
@@ -37,7 +40,7 @@ export class Selection {
 
   /** Throws CliError if the one database has no place. */
   constructor(options: SelectionOptions, range: DatabaseRange = DatabaseRange.ALL, application?: string) {
-    const { source, database, atomic, prefix = '' } = options;
+    const { source, database, atomic, space, prefix = space ?? '' } = options;
     this.application = application;
     this.#movesNothing = database === undefined && atomic !== true && range.isAll;
     this.#options = options;
@@ -47,7 +50,7 @@ export class Selection {
     this.#database = database;
     this.#offset = atomic === true && range.isAll ? PARTITIONED_DATABASES : 0;
     const usual = range.databases.slice(this.#offset, this.#offset + PARTITIONED_DATABASES);
-    this.#targets = new Set(source === undefined && database === undefined ? usual : []);
+    this.#targets = new Set(space !== undefined ? [0] : this.hasAllDatabases ? usual : []);
     if (source !== undefined || database !== undefined) this.requireTarget(source ?? 0);
   }
 
@@ -56,9 +59,9 @@ export class Selection {
     return new Selection(this.#options, range, application);
   }
 
-  /** Whether no option has chosen one database. */
+  /** Whether no option has chosen one database, or one space. */
   get hasAllDatabases(): boolean {
-    return this.source === undefined && this.#database === undefined;
+    return (this.source ?? this.#database ?? this.#options.space) === undefined;
   }
 
   /** Makes an application's main store a target, which it otherwise becomes with its first key. */
@@ -107,12 +110,14 @@ export class Selection {
 
   hasName(name: Uint8Array): boolean {
     const { prefix } = this;
+    if (this.#options.space !== undefined) return prefix.equals(name);
     return prefix.length === 0 || prefix.compare(name, 0, Math.min(name.length, prefix.length)) === 0;
   }
 
   /** Where a key of the source goes. Undefined if it is not taken, and a message if it cannot be. */
   addressOf(database: number, name: Uint8Array): KeyAddress | string | undefined {
     this.#seen.add(database);
+    if (this.#options.space !== undefined) return undefined;
     if (this.targetOf(database) === undefined || !this.hasName(name)) return undefined;
     this.#first ??= database;
     // Equal names would collide.
@@ -121,8 +126,11 @@ export class Selection {
     return addressIn(this.requireTarget(database), name);
   }
 
-  /** Throws CliError if a file that was read to its end lacks the chosen database. */
+  /** Throws CliError if a file that was read to its end lacks the chosen database or space. */
   requireSource(file: string): void {
+    const { space } = this.#options;
+    if (space !== undefined && !this.#hasSpace)
+      throw new CliError('no-input', ExitCode.failed, `${file} has no whole space ${JSON.stringify(space)}`);
     if (this.source === undefined || this.#seen.has(this.source)) return;
     const others = this.#seen.size === 0 ? '' : `; --from-database may be ${[...this.#seen].join(', ')}`;
     throw new CliError('no-input', ExitCode.failed, `${file} has no key of database ${this.source}${others}`);
@@ -133,7 +141,12 @@ export class Selection {
     for await (const line of lines) {
       const entry = 'entry' in line ? line.entry : undefined;
       if (entry?.kind !== 'library' && entry?.isOfMainStore) this.#hasMainStore = true;
-      if (entry?.kind === 'key' || entry?.kind === 'collection') {
+      if (entry?.kind === 'space') {
+        const address = this.#addressOfSpace(entry.key);
+        if (typeof address === 'string') yield { place: line.place, reason: address };
+        else if (address !== undefined) yield line;
+      } else if (entry !== undefined && this.#options.space !== undefined) continue;
+      else if (entry?.kind === 'key' || entry?.kind === 'collection') {
         const address = this.#addressOfLine(entry);
         if (typeof address === 'string') yield { place: line.place, reason: address };
         else if (address !== undefined && this.#movesNothing && entry.database !== 0) yield line;
@@ -153,6 +166,17 @@ export class Selection {
     this.#isZeroOfMainStore ??= isOfMainStore;
     if (this.#isZeroOfMainStore === isOfMainStore) return address;
     return 'the keys of a main store and of a Redis store would meet in database 0: keep them apart with --app NAME, or with --atomic';
+  }
+
+  /** A space goes to the main store, with or without a mark. Without an application that is database 0. */
+  #addressOfSpace(name: Uint8Array): KeyAddress | string | undefined {
+    this.#hasSpace ||= this.hasName(name);
+    if (!this.range.isAll || (this.source ?? 0) !== 0 || (this.#database ?? 0) !== 0)
+      return this.#addressInMainStore(name);
+    this.#seen.add(0);
+    if (!this.hasName(name)) return undefined;
+    this.includeMainStore();
+    return { key: name };
   }
 
   #addressInMainStore(name: Uint8Array): KeyAddress | string | undefined {

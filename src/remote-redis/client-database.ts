@@ -25,6 +25,8 @@ export interface ClientDatabaseOptions {
   readonly nowMs: () => number;
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
+  /** Commands go to the space with this stored key. Only `execute` and `publish` may be used then. */
+  readonly space?: Uint8Array | undefined;
 }
 
 /** Throws `MemDbError` if the nodes do not tell this access key. */
@@ -97,11 +99,10 @@ export class ClientDatabase extends ClusterDatabase {
   }
 
   protected sendCommands(key: string, commands: readonly Words[], isWrite: boolean): Promise<CommandsReply> {
-    return this.#client.relayCommands(
-      this.withDatabasePrefix(key),
-      commands.map((words) => words.map(textBytes)),
-      isWrite,
-    );
+    const [{ space }, words] = [this.#options, commands.map((one) => one.map(textBytes))];
+    return space === undefined
+      ? this.#client.relayCommands(this.withDatabasePrefix(key), words, isWrite)
+      : this.#client.relayCommands(space, words, isWrite, { space: true });
   }
 
   protected get prefix(): Uint8Array | undefined {

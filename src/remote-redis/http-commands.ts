@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError, textBytes, withoutOutcome } from '@memdb/protocol';
-import { databaseKeyPrefix } from '../model/database-prefix.js';
+import { databaseKeyPrefix, PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { REPLY_BYTES_MAX } from '../model/limits.js';
 import { type Rights, rangeOf } from '../model/rights.js';
 import { type KeyCounts, keyEstimateOfDatabase } from '../node/key-counts.js';
@@ -37,6 +37,7 @@ import { TransactionQueue } from '../redis/dispatch/transaction-queue.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
 import { applicationsOf, ClientDatabase } from './client-database.js';
+import { routeInSpace } from './space-route.js';
 
 export interface HttpCommandsOptions {
   /** Returns the current Unix time in milliseconds. */
@@ -46,6 +47,8 @@ export interface HttpCommandsOptions {
   readonly keyCount: () => number;
   /** The number of the Redis database, as the client's key calls it. Default: 0. */
   readonly database?: number;
+  /** The commands run in the space with this name, and in no database. */
+  readonly space?: Uint8Array;
   /** What errors call the commands that come this way. Default: "requests over HTTP". */
   readonly senders?: string;
   /**
@@ -74,6 +77,10 @@ export class HttpCommands implements CommandRunner {
     this.#allDatabases = () => new ClientDatabase(client, { nowMs, prefix: undefined });
   }
 
+  inSpace(space: Uint8Array): CommandRunner {
+    return new HttpCommands(this.#client, { ...this.#options, space });
+  }
+
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
     const order = new PerKeyCommandQueue();
     const keyLimiter = new KeyConcurrencyLimiter();
@@ -99,7 +106,10 @@ export class HttpCommands implements CommandRunner {
     context.rights?.check(command, args);
     if (isAboutConnection(command))
       throw new RedisError(`ERR '${command.name}' is about a connection, and ${this.#senders} have none`);
-    const route = routeOf(command, args, context);
+    const route =
+      this.#options.space === undefined
+        ? routeOf(command, args, context)
+        : routeInSpace([{ command, args }], context, ([reply]) => reply);
     const answer = async (): Promise<Reply> => {
       const reply = await withUnknownOutcomeOnPartialWrite(route);
       if (route.keys.length > 1) return reply;
@@ -122,7 +132,11 @@ export class HttpCommands implements CommandRunner {
       );
       const queued = commands.map((words) => lookUpCommand(words, context));
       for (const { command, args } of queued) queue.add(command, args, context);
-      const replies = await withUnknownOutcomeOnPartialWrite(queue.routeOfExec(context));
+      const replies = await withUnknownOutcomeOnPartialWrite(
+        this.#options.space === undefined
+          ? queue.routeOfExec(context)
+          : routeInSpace(queued, context, (all) => [...all]),
+      );
       if (replies instanceof RedisError) throw replies;
       const admitted = (at: number): Reply =>
         countAgainstReplyLimit((replies as readonly Reply[])[at], queued[at].command, bound);
@@ -133,12 +147,13 @@ export class HttpCommands implements CommandRunner {
 
   /** Throws RedisError if the key has no such database. */
   #context({ log, ...request }: RequestParts, onPartReply: CommandContext['onPartReply']): CommandContext {
-    const granted = this.#options.rights?.();
-    const { nowMs, database = 0 } = this.#options;
+    const { nowMs, space, database = 0 } = this.#options;
+    // The right to a space is that to its key, which the nodes check.
+    const granted = space === undefined ? this.#options.rights?.() : undefined;
     const range = rangeOf(granted);
-    const selected = databaseIn(range, database);
+    const selected = space === undefined ? databaseIn(range, database) : PARTITIONED_DATABASES;
     return {
-      database: new ClientDatabase(this.#client, { nowMs, prefix: databaseKeyPrefix(selected) }),
+      database: new ClientDatabase(this.#client, { nowMs, prefix: databaseKeyPrefix(selected), space }),
       selected,
       range,
       format: this.#client.topology?.format ?? 0,

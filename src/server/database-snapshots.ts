@@ -1,6 +1,7 @@
 import {
   type DatabasePagesRequest,
   databaseKeyPrefix,
+  databaseOfBytes,
   encodeSerialAnswer,
   isAtomicDatabase,
   keyHash,
@@ -18,7 +19,9 @@ import type { Store } from '../storage/store.js';
 import { NOT_BOOTSTRAPPED, NOT_REPLICA } from './refusals.js';
 
 interface Session {
-  readonly database: number;
+  /** The key of the root, with one character for each byte. */
+  readonly name: string;
+  readonly isOfSpace: boolean;
   readonly root: Uint8Array;
   /** The names of the pages that are still to be sent. */
   readonly unsent: string[];
@@ -29,16 +32,18 @@ interface Session {
 
 const CHUNK_BYTES: number = 256 * 1024;
 /** Each keeps the pages of an old state from being freed. */
-const SESSIONS_PER_DATABASE_MAX = 4;
+const SESSIONS_PER_KEY_MAX = 4;
+/** An export reads up to 128 spaces at a time. Each session holds a chunk. */
+const SESSIONS_OF_SPACES_MAX = 256;
 /** No key has this hash, so a session releases the pins of none. */
 const NO_HASH = -1;
 const NO_BYTES = new Uint8Array(0);
-const TOO_MANY = refusal('overloaded', 'this database is being exported four times already; try again later');
-const UNKNOWN = refusal('bad-request', 'this node does not hold that state of the database any more; export again');
+const TOO_MANY = refusal('overloaded', 'too many exports read this database or space, or this node; try again later');
+const UNKNOWN = refusal('bad-request', 'this node does not hold that state any more; export again');
 
 /**
- * Keeps the pages of an atomic database's root while an export reads them. The reader names no page, so it gets only those of its
- * own database.
+ * Keeps the pages of the root of an atomic database or a space while an export reads them. The reader names no page, so it gets only
+ * those of that root.
  */
 export class DatabaseSnapshots {
   readonly #store: Store;
@@ -55,12 +60,17 @@ export class DatabaseSnapshots {
 
   /** Returns the body of the reply. */
   onRequest(
-    { database, session: id, chunk }: DatabasePagesRequest,
+    { database, space, session: id, chunk }: DatabasePagesRequest,
     sets: ReplicaSets | undefined,
   ): Uint8Array | ReplyError {
-    if (id === 0) return sets === undefined ? NOT_BOOTSTRAPPED : this.#open(database, sets);
+    if (space === undefined && !isAtomicDatabase(database))
+      return refusal('bad-request', `database ${database} is not atomic`);
+    if (space !== undefined && (space.length === 0 || databaseOfBytes(space, 0, space.length) !== 0))
+      return refusal('bad-request', 'a space is a key of database 0');
+    const key = space ?? databaseKeyPrefix(database);
+    if (id === 0) return sets === undefined ? NOT_BOOTSTRAPPED : this.#open(key, space !== undefined, sets);
     const session = this.#sessions.get(id);
-    if (session?.database !== database) return UNKNOWN;
+    if (session?.name !== latin1Of(key, 0, key.length)) return UNKNOWN;
     if (chunk === 0) this.#close(id);
     else if (chunk === session.chunk + 1) this.#advance(id, session);
     return chunk === 0 ? NO_BYTES : chunk === session.chunk ? session.lastChunk : UNKNOWN;
@@ -70,24 +80,25 @@ export class DatabaseSnapshots {
     for (const { timer } of this.#sessions.values()) this.#timers.stop(timer);
   }
 
-  #open(database: number, sets: ReplicaSets): Uint8Array | ReplyError {
-    if (!isAtomicDatabase(database)) return refusal('bad-request', `database ${database} is not atomic`);
+  #open(key: Uint8Array, isOfSpace: boolean, sets: ReplicaSets): Uint8Array | ReplyError {
     const store = this.#store;
-    const key = databaseKeyPrefix(database);
+    const name = latin1Of(key, 0, key.length);
     const hash = keyHash(key, viewOf(key), 0, key.length, store.hashSeed);
     const { selfIndex, currentMask, majority } = sets.ofHash(hash);
     if (selfIndex === -1 || (currentMask & (1 << selfIndex)) === 0) return NOT_REPLICA;
-    if ([...this.#sessions.values()].filter((one) => one.database === database).length >= SESSIONS_PER_DATABASE_MAX)
-      return TOO_MANY;
+    const alike = [...this.#sessions.values()].filter((one) => one.isOfSpace === isOfSpace);
+    if (isOfSpace && alike.length >= SESSIONS_OF_SPACES_MAX) return TOO_MANY;
+    if (alike.filter((one) => one.name === name).length >= SESSIONS_PER_KEY_MAX) return TOO_MANY;
     const state = store.serial.read(Namespace.key, hash, viewOf(key), 0, key.length);
     const answer = encodeSerialAnswer({ kind: 'state', state });
     const reply = Buffer.concat([new Uint8Array(OPENED_DATABASE_BYTES), answer]);
-    if (state.hasRoot === true) {
+    const unsent = state.hasRoot === true ? childrenOf(state.value) : [];
+    if (unsent.length > 0) {
       const [id, root] = [(this.#lastId % 0xffffffff) + 1, Uint8Array.from(state.value)];
       this.#lastId = id;
       store.pages.addReferencesOfRoot(NO_HASH, viewOf(root), 0);
       const timer = this.#startIdleTimer(id);
-      this.#sessions.set(id, { database, root, unsent: childrenOf(root), chunk: 0, lastChunk: NO_BYTES, timer });
+      this.#sessions.set(id, { name, isOfSpace, root, unsent, chunk: 0, lastChunk: NO_BYTES, timer });
       store.erasure.readers.add(root);
       reply.writeUInt32LE(id, 0);
     }

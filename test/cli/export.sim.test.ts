@@ -1,34 +1,7 @@
-import type { Client } from '@memdb/client';
-import { registerExport } from '../../src/cli/commands/export.js';
-import { registerImport } from '../../src/cli/commands/import.js';
-import { Applications } from '../../src/provisioning/applications.js';
-import type { CliIo } from '../../src/terminal/cli-io.js';
-import type { BackupStage } from '../backup/backup-stage.js';
 import { staged } from '../client/support/staged.js';
-import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
-import { runCommand } from '../harness/simulator/actors/command-line.js';
+import { application } from './sim-application.js';
 
 const ACCOUNTS = 1500;
-
-/** Creates an application, and returns its client and a function that runs `memdb` with its URL. */
-async function application({ cluster, ports }: BackupStage, name: string) {
-  const access = await new Applications(operatorOptions(cluster, ports, 10_000)).create(name, {
-    memory: '8MiB',
-    databases: 2,
-  });
-  const connect = async (): Promise<Client> => {
-    const client = applicationClient(cluster, ports, access, { timeoutMs: 5000 });
-    await client.ready();
-    return client;
-  };
-  const memdb = (words: string[], io: Partial<CliIo> = {}) =>
-    runCommand(ports, connect, [registerExport, registerImport], words, {
-      environment: { MEMDB_URL: access.clientUrl },
-      nowMs: () => ports.clock.wallMs(),
-      ...io,
-    });
-  return { db: await connect(), memdb };
-}
 
 staged(
   'an export has an atomic database from one moment, with a dead node, and nothing of a neighbour',

@@ -64,6 +64,10 @@ const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
   listKeys: ['list', 'GET /v1/kv'],
   range: ['range', 'GET /v1/range'],
   watch: ['list', 'GET /v1/watch'],
+  listSpaces: ['range', 'GET /v1/spaces'],
+  getSpace: ['read', 'GET /v1/spaces/KEYs'],
+  expireSpace: ['write', 'POST /v1/spaces/KEYs/expire', {}],
+  dropSpace: ['write', 'DELETE /v1/spaces/KEYs'],
 };
 /** The routes whose status is 200 also if a part was refused. */
 const ROUTES_WITH_PARTS = ['runBatch', 'runCommands', 'runCommandsInDatabase'];
@@ -86,6 +90,8 @@ const VIEWER_ROUTES = [
 type Grpc = ReturnType<typeof createClient<typeof KeyValue>>;
 type GrpcRow = readonly [need: Need, call: (db: Grpc, key: Uint8Array, options: object) => Promise<unknown>];
 
+const spaceBeside = (key: Uint8Array): Buffer => Buffer.concat([key, Buffer.from('s')]);
+
 const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
   get: ['read', (db, key, options) => db.get({ key }, options)],
   quorumGet: ['read', (db, key, options) => db.quorumGet({ key }, options)],
@@ -104,6 +110,13 @@ const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
     'range',
     async (db, _key, options) => (await db.range({}, options)).rows.map(({ key }) => `${Buffer.from(key)}`),
   ],
+  listSpaces: [
+    'range',
+    async (db, _key, options) => (await db.listSpaces({}, options)).names.map((name) => `${Buffer.from(name)}`),
+  ],
+  getSpace: ['read', (db, key, options) => db.getSpace({ name: spaceBeside(key) }, options)],
+  expireSpace: ['write', (db, key, options) => db.expireSpace({ name: spaceBeside(key) }, options)],
+  dropSpace: ['write', (db, key, options) => db.dropSpace({ name: spaceBeside(key) }, options)],
   watch: [
     'list',
     async (db, _key, options) => {
@@ -172,7 +185,10 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
   const dataRoutes = routes.filter((route) => !isOfAdminApi(route)).map(({ operationId }) => operationId);
   t.deepEqual(Object.keys(HTTP_ROWS).sort(), dataRoutes.sort(), 'every data route has a row');
   t.deepEqual(Object.keys(GRPC_ROWS).sort(), KeyValue.methods.map(({ localName }) => localName).sort());
-  for (const area of AREAS) await ask(DATA_TOKEN, 'PUT /v1/kv/KEY', 1, `${area}k`);
+  for (const area of AREAS) {
+    await ask(DATA_TOKEN, 'PUT /v1/kv/KEY', 1, `${area}k`);
+    await ask(DATA_TOKEN, 'PUT /v1/kv/a?space=KEY', 1, `${area}k-listed`);
+  }
 
   for (const kind of [...KINDS, 'viewer'] as const) {
     const { token } = await logIn(kind === 'viewer' ? 'viewerKey' : 'clientKey', kind);
@@ -217,7 +233,7 @@ test('each route and gRPC call is allowed or refused as the rights of the key th
       t.regex((await ask(DATA_TOKEN, 'POST /17', ['GET', 'own'])).text, /of-ranged/);
     }
     for (const { method, path, operationId } of routes.filter(isOfAdminApi)) {
-      if (operationId === 'login') continue;
+      if (operationId === 'login' || operationId === 'logout') continue;
       const { status } = await ask(token, `${method} ${path.replaceAll(/\{\w+\}/g, '1')}`);
       t.is(status, kind === 'viewer' && VIEWER_ROUTES.includes(operationId) ? 200 : 403, `${operationId} by ${kind}`);
     }

@@ -26,7 +26,8 @@ function managerOf({ cluster, ports, world }: BackupStage, db: Client = libraryC
   const context = { keyLinks: { hasKeys: true }, data: { hasKey: true, client: db } } as unknown as DataContext;
   const name = Buffer.from('c');
   const sends = {
-    value: (options) => addToValue(context, PRINCIPAL, name, 1n, options),
+    value: (options) => addToValue(context, { principal: PRINCIPAL }, name, 1n, options),
+    inSpace: (options) => addToValue(context, { principal: PRINCIPAL, space: Buffer.from('s') }, name, 1n, options),
     counter: (options) => addToCounter(context, PRINCIPAL, { name, amount: 1n, consistency: 'quorum' }, options),
     one: (options) => addToCounter(context, PRINCIPAL, { name, amount: 1n, consistency: 'one' }, options),
     limit: (options) => tryAddToCounter(context, PRINCIPAL, { name, amount: 1n, max: 1n }, options),
@@ -120,4 +121,11 @@ test('a sender can leave only so many records a minute', async (t) => {
   t.deepEqual([await isRefused('a'), await isRefused('a'), await isRefused('b')], [false, true, false]);
   nowMs += 60_000;
   t.false(await isRefused('a'));
+});
+
+staged('an add in a space counts once although its manager dies after it has sent it', THREE, async (t, stage) => {
+  void managerOf(stage).add('sent', 'inSpace', (send) => (options) => send(options).then(() => NEVER));
+  await stage.pause(1000);
+  t.is((await managerOf(stage).add('sent', 'inSpace')).body, '1');
+  t.is(await stage.db.space('s').get('c'), '1');
 });

@@ -150,6 +150,7 @@ const ROWS: readonly Row[] = [
   ['publish', 'write channel', (channel) => encodeMessage({ channel, payload: VALUE, isSharded: false })],
   ['setMany', 'anything', () => Uint8Array.of(Consistency.quorum, 0, 0, 0)],
   ['scan', 'read key', (prefix) => encodeScanRequest(START, prefix)],
+  ['valueScan', 'read key', (prefix) => encodeScanRequest(START, prefix)],
   ['counterScan', 'read counter', (prefix) => encodeScanRequest(START, prefix)],
   ['range', 'range of database 1', (prefix) => encodeRangeRequest({ ...RANGE, prefix: byteText(prefix) })],
   ['watch', 'anything', watch],

@@ -34,6 +34,7 @@ const LABELS: Readonly<Record<string, string>> = {
   counterDelete: 'delete a counter',
   counterParts: 'get the parts of a counter',
   counterGet: 'get a counter',
+  valueScan: 'scan values',
   counterScan: 'scan counters',
 };
 

@@ -1,18 +1,17 @@
 import type { RangeOptions, RangeRow } from '@memdb/client';
 import { cursorOfWholeNames } from '@memdb/client/tools';
 import { keyPrefixOf, RANGE_PAGE_BYTES, RANGE_ROWS_MAX } from '@memdb/protocol';
-import type { Principal } from '../auth/tokens.js';
 import { newestApplications } from '../cluster/applications.js';
 import { CALL_TIMEOUT_MS_MAX, KEY_LISTING_TIME_MS_MAX } from '../limits.js';
 import type { Exchange } from '../platform/exchange.js';
 import { badRequest } from '../requests/problem.js';
-import { type DataContext, getDataClient } from './data-context.js';
+import type { DataContext } from './data-context.js';
+import { getDataKeys, type KeysCaller } from './data-keys.js';
 
 /** A page takes the nodes' next one while it has less than the first size, and only if it then stays within the second. */
 const [JOINED_BYTES_MIN, JOINED_BYTES_MAX] = [RANGE_PAGE_BYTES / 2, 1.5 * RANGE_PAGE_BYTES];
 
-export interface RangeCaller {
-  readonly principal: Principal;
+export interface RangeCaller extends KeysCaller {
   readonly exchange: Exchange | undefined;
   /** What is left of its deadline, if it has one. */
   readonly leftMs?: number | undefined;
@@ -21,15 +20,15 @@ export interface RangeCaller {
 /** Reads one page of a range. It waits for the first row while an index is built, and is empty only if that takes very long. */
 export async function readRange(
   context: DataContext,
-  { principal, exchange, leftMs = Number.POSITIVE_INFINITY }: RangeCaller,
+  { principal, space, exchange, leftMs = Number.POSITIVE_INFINITY }: RangeCaller,
   { limit = RANGE_ROWS_MAX, ...options }: RangeOptions,
 ): Promise<{ readonly rows: readonly RangeRow<Uint8Array>[]; readonly cursor: string | undefined }> {
   const { world, budget } = context;
   if (limit > RANGE_ROWS_MAX)
     throw badRequest(`limit: a page has up to ${RANGE_ROWS_MAX} rows, not ${limit}. Pass its cursor to get more.`);
-  const range = (await getDataClient(context, principal)).rangeBytes({
+  const range = (await getDataKeys(context, { principal, space })).rangeBytes({
     ...options,
-    cursor: cursorOf(context, options),
+    cursor: space === undefined ? cursorOf(context, options) : options.cursor,
     limit,
   });
   const rows: RangeRow<Uint8Array>[] = [];

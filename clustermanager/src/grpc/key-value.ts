@@ -7,10 +7,12 @@ import { lifetimeFor } from '@memdb/protocol';
 import { addToValue } from '../data/add.js';
 import { addToCounter, type TryAddBody, tryAddToCounter } from '../data/counters.js';
 import { type DataContext, getDataClient } from '../data/data-context.js';
+import { type DataKeys, getDataKeys } from '../data/data-keys.js';
 import type { SendAdd } from '../data/keyed-adds.js';
 import { listKeys } from '../data/list-keys.js';
 import { bytesOfAnswers } from '../data/memory-budget.js';
-import { readRange } from '../data/read-range.js';
+import { type RangeCaller, readRange } from '../data/read-range.js';
+import { describeSpace, expireSpace, listSpaces } from '../data/spaces.js';
 import { BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
@@ -31,6 +33,7 @@ import {
   type ChangeRequest,
   Consistency,
   type Failure,
+  type GetRequest,
   type GetResponseSchema,
   type KeyValue,
   type SetRequest,
@@ -41,16 +44,21 @@ import { watchCall } from './watch.js';
 
 /** Implements the gRPC `KeyValue` service. Each method maps to an operation of MemDB's client. */
 export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
+  const keysOf = (call: HandlerContext, space: Uint8Array | undefined): Promise<DataKeys> =>
+    getDataKeys(context, { principal: principalOfCall(call), space });
+  const rangeCallerOf = (call: HandlerContext, space?: Uint8Array): RangeCaller => ({
+    principal: principalOfCall(call),
+    space,
+    exchange: call.values.get(callerKey).exchange,
+    leftMs: call.timeoutMs(),
+  });
   const get = async (
     key: Uint8Array,
-    consistency: Consistency,
+    { consistency, space }: Pick<GetRequest, 'consistency' | 'space'>,
     call: HandlerContext,
   ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
     const options = { consistency: levelOf(consistency), ...timeoutOf(call) };
-    const { bytes, stamp, expiresAt } = await (await getDataClient(context, principalOfCall(call))).getVersion(
-      key,
-      options,
-    );
+    const { bytes, stamp, expiresAt } = await (await keysOf(call, space)).getVersion(key, options);
     context.budget.reserve(call.values.get(callerKey).exchange, bytes?.length ?? 0);
     return {
       ...(bytes === undefined ? {} : { value: bytes }),
@@ -58,26 +66,29 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       ...(expiresAt === undefined ? {} : { expiresAt: timestampFromDate(expiresAt) }),
     };
   };
-  const set = async ({ key, value, ttl, expiresAt, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
+  const set = async (
+    { key, value, ttl, expiresAt, consistency, space }: SetRequest,
+    call: HandlerContext,
+  ): Promise<void> => {
     const asked = requestedExpiryOf({ ttl, expiresAt });
     const options = { consistency: levelOf(consistency), ...timeoutOf(call), ...lifetimeOf(asked, context.world) };
-    await (await getDataClient(context, principalOfCall(call))).set(key, value, options);
+    await (await keysOf(call, space)).set(key, value, options);
   };
   return {
-    get: ({ key, consistency }, call) => get(key, consistency, call),
+    get: (request, call) => get(request.key, request, call),
     set: async (request, call) => {
       await set(request, call);
       return {};
     },
-    delete: async ({ key, consistency }, call) => {
-      await (await getDataClient(context, principalOfCall(call))).delete(key, {
+    delete: async ({ key, consistency, space }, call) => {
+      await (await keysOf(call, space)).delete(key, {
         consistency: levelOf(consistency),
         ...timeoutOf(call),
       });
       return {};
     },
     change: async (request, call) => {
-      const db = await getDataClient(context, principalOfCall(call));
+      const db = await keysOf(call, request.space);
       const { applied, beforeBytes, stamp } = await db.change(
         request.key,
         changeOf(request, context.world.wallMs()),
@@ -86,10 +97,11 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       context.budget.forceReserve(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
       return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
     },
-    getMany: async ({ keys, consistency, returnPartialSuccess }, call) => {
+    getMany: async (request, call) => {
+      const { keys, returnPartialSuccess } = request;
       checkCount('keys', keys.length);
       const settled = await settleBatch(
-        keys.map((key) => get(key, consistency, call)),
+        keys.map((key) => get(key, request, call)),
         false,
         returnPartialSuccess,
       );
@@ -124,21 +136,46 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return {};
     },
     watch: (request, call) => watchCall(context, request, call),
-    range: async ({ prefix, start, end, reverse, limit, cursor, delimiter, keysOnly }, call) => {
-      const { exchange } = call.values.get(callerKey);
+    range: async ({ prefix, start, end, reverse, limit, cursor, delimiter, keysOnly, space }, call) => {
       const bounds = { prefix, start, end: end.length === 0 ? undefined : end, cursor, delimiter };
-      const page = await readRange(
-        context,
-        { principal: principalOfCall(call), exchange, leftMs: call.timeoutMs() },
-        { ...bounds, reverse, limit: limit || undefined, values: !keysOnly, ...timeoutOf(call) },
-      );
+      const page = await readRange(context, rangeCallerOf(call, space), {
+        ...bounds,
+        reverse,
+        limit: limit || undefined,
+        values: !keysOnly,
+        ...timeoutOf(call),
+      });
       const rows = page.rows.map(({ value, ...row }) => ({ ...row, ...(value && { value }) }));
       return { rows, cursor: page.cursor ?? '' };
     },
-    scan: async ({ prefix, cursor }, call) => {
-      const page = await listKeys(context, principalOfCall(call), prefix, cursor);
+    scan: async ({ prefix, cursor, space }, call) => {
+      const page = await listKeys(context, rangeCallerOf(call, space), prefix, cursor);
       return { keys: [...page.keys], cursor: page.cursor ?? '' };
     },
+    listSpaces: async ({ prefix, cursor }, call) => {
+      const page = await listSpaces(context, rangeCallerOf(call), { prefix, cursor, ...timeoutOf(call) });
+      return { names: [...page.names], cursor: page.cursor ?? '' };
+    },
+    getSpace: async ({ name }, call) => {
+      const { keys, bytes, expiresAt } = await describeSpace(context, principalOfCall(call), name, timeoutOf(call));
+      return {
+        keys: BigInt(keys),
+        bytes: BigInt(bytes),
+        ...(expiresAt && { expiresAt: timestampFromDate(expiresAt) }),
+      };
+    },
+    expireSpace: async (request, call) => ({
+      found: await expireSpace(
+        context,
+        principalOfCall(call),
+        request.name,
+        requestedExpiryOf(request),
+        timeoutOf(call),
+      ),
+    }),
+    dropSpace: async ({ name }, call) => ({
+      found: await (await getDataClient(context, principalOfCall(call))).space(name).drop(timeoutOf(call)),
+    }),
   };
 }
 
@@ -160,12 +197,13 @@ async function settleBatch<Value>(
 
 async function add(
   context: DataContext,
-  { key, amount = 1n, idempotencyKey }: AddRequest,
+  { key, amount = 1n, idempotencyKey, space }: AddRequest,
   call: HandlerContext,
 ): Promise<{ readonly sum: bigint }> {
-  const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
+  const place = space === undefined ? '' : `In ${Buffer.from(space).toString('hex')} `;
+  const request = createHash('sha256').update(`${place}Add ${amount} `).update(key).digest('base64');
   const body = await runOnce(context, call, idempotencyKey, request, (options) =>
-    addToValue(context, principalOfCall(call), key, amount, options),
+    addToValue(context, { principal: principalOfCall(call), space }, key, amount, options),
   );
   return { sum: BigInt(body) };
 }

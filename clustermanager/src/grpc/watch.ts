@@ -3,7 +3,8 @@ import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { CollectionEvent, WatchEvent } from '@memdb/client';
 import { HOLDS_NO_CALLS } from '@memdb/client/tools';
-import { type DataContext, getDataClient } from '../data/data-context.js';
+import type { DataContext } from '../data/data-context.js';
+import { getDataKeys } from '../data/data-keys.js';
 import { streamWatchBatches, watchShutdownError } from '../data/watch-feed.js';
 import { callerKey, principalOfCall } from './caller.js';
 import { toGrpcError } from './failures.js';
@@ -22,12 +23,12 @@ const KINDS = {
 /** Implements the gRPC `Watch` stream. Each event is a separate message, since gRPC clients refuse long messages. */
 export async function* watchCall(
   context: DataContext,
-  { prefix, from, counters, collections }: WatchRequest,
+  { prefix, from, counters, collections, space }: WatchRequest,
   { values, signal }: HandlerContext,
 ): AsyncGenerator<Response, void, undefined> {
   try {
     const options = { prefix, from, counters, collections, signal, [HOLDS_NO_CALLS]: true };
-    const watch = (await getDataClient(context, principalOfCall({ values }))).watch(options);
+    const watch = (await getDataKeys(context, { principal: principalOfCall({ values }), space })).watch(options);
     for await (const events of streamWatchBatches(context, watch, values.get(callerKey))) {
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
       for (const event of events) yield responseOf(event);

@@ -1,10 +1,19 @@
-import { SerialContent, viewOf } from '@memdb/protocol';
+import { SerialContent } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { Entry } from '../../collections/entry.js';
-import type { KeyEntry, WholeCounter } from '../../migrate/entry.js';
+import type { PageSource } from '../../collections/page-reader.js';
+import type { KeyEntry, StoreEntry, WholeCounter } from '../../migrate/entry.js';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
+import {
+  hasAllPages,
+  hasDueKeys,
+  openRoot,
+  ownExpiryOf,
+  partsOfCollection,
+  partsOfSpaceRoot,
+  spaceBytesOf,
+} from '../../migrate/root-elements.js';
 import { databaseOfBytes } from '../../model/database-prefix.js';
-import { timesOfRoot } from '../../model/field-times.js';
 import { isHiddenKey, isLibrariesKey } from '../../model/libraries-key.js';
 import { isEntryKind, RecordKind } from '../../model/record.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
@@ -17,7 +26,6 @@ import { DatabaseSnapshot } from './database-snapshot.js';
 import { HashGroups } from './hash-groups.js';
 import { NewestIndex } from './newest-index.js';
 import { RestorePart } from './restore-part.js';
-import { hasAllPages, openRoot, partsOfCollection } from './root-elements.js';
 
 const INDEX_BYTES_MAX: number = 32 * 1024 * 1024;
 
@@ -31,17 +39,17 @@ export interface ContentsOptions {
   /** Returns the listener for one pass over the backup. `doing` is a word for that pass. */
   readonly progressOf?: ((doing: string) => ReadProgress) | undefined;
   /** Sees all that `entries` will yield, which saves a pass. */
-  readonly onEntry?: ((entry: KeyEntry) => void) | undefined;
+  readonly onEntry?: ((entry: StoreEntry) => void) | undefined;
 }
 
 export interface BackupCounts {
-  /** The number of keys whose value has not expired. */
+  /** The number of keys whose value has not expired. A space counts as one. */
   readonly keys: number;
   /** The same, by the database that has them in the backup. */
   readonly databases: KeysByDatabase;
   readonly deleted: number;
   readonly expired: number;
-  /** The number of collections and atomic databases that are not whole. They are not among `keys`. */
+  /** The number of collections, spaces and atomic databases that are not whole. They are not among `keys`. */
   readonly torn: number;
   /** The number of counters that are not 0. */
   readonly counters: number;
@@ -55,7 +63,7 @@ export class BackupContents {
   readonly atomicDatabases: DatabaseSnapshot[] = [];
   /** The parts of the hash that holds the libraries of functions. */
   readonly libraries: KeyEntry[] = [];
-  /** The stored keys of the collections and atomic databases that are not whole. */
+  /** The stored keys of the collections, spaces and atomic databases that are not whole. */
   readonly torn: Uint8Array[] = [];
   readonly #part: RestorePart;
   readonly #nowMs: () => number;
@@ -98,7 +106,7 @@ export class BackupContents {
   }
 
   /** The keys of the databases 0 to 15 that have not expired by now, in the database that gets them. */
-  *entries(): Generator<KeyEntry, void> {
+  *entries(): Generator<StoreEntry, void> {
     for (const { record, file } of this.#chosenRecords())
       if (!this.#hasExpired(record)) for (const entry of this.#entriesOf(record, file)) yield this.#part.place(entry);
   }
@@ -108,9 +116,10 @@ export class BackupContents {
     const databases: Record<number, number> = {};
     let expired = 0;
     for (const { record, file, ordinal } of this.#chosenRecords(progressOf?.('counted'))) {
-      const hasExpired = this.#hasExpired(record);
+      const isAside = !this.#hasExpired(record) && this.#setAside(record, file);
+      const hasExpired = !isAside && (this.#hasExpired(record) || this.#isEmptied(record, file));
       if (hasExpired) expired++;
-      if (hasExpired || this.#setAside(record, file)) {
+      if (hasExpired || isAside) {
         this.#chosen[file][ordinal >> 3] &= ~(1 << (ordinal & 7));
         continue;
       }
@@ -129,14 +138,15 @@ export class BackupContents {
     return { databases, expired };
   }
 
-  /** Notes an atomic database, a hidden key, or a collection that is not whole. False for any other record. */
+  /** Notes an atomic database, a hidden key, a collection that is not whole, or what is not the chosen space. False for any other record. */
   #setAside(record: DescribedRecord, file: number): boolean {
     const { key, value, serial } = record;
+    if (this.#part.space !== undefined && !isSpace(record)) return true;
     if (serial?.hasRoot !== true) return isHiddenKey(key);
-    const source = this.logs.pages.sourceFor(this.logs.files[file].log);
+    const source = this.#pagesOf(file);
     const database = atomicDatabaseOfRoot(key);
     if (!hasAllPages(value, source)) this.torn.push(key.slice());
-    else if (isLibrariesKey(key)) this.libraries.push(...this.#entriesOf(record, file));
+    else if (isLibrariesKey(key)) this.libraries.push(...this.#partsOfCollection(record, file));
     else {
       const content = database === undefined ? undefined : openRoot(value, source);
       if (database === undefined || !(content instanceof AtomicDatabase)) return false;
@@ -150,11 +160,28 @@ export class BackupContents {
     return expiresAtMs !== undefined && expiresAtMs <= this.#nowMs();
   }
 
-  #entriesOf({ key, value, expiresAtMs, serial }: DescribedRecord, file: number): Iterable<KeyEntry> {
+  /** A space ends with its last key, which its record need not tell. */
+  #isEmptied(record: DescribedRecord, file: number): boolean {
+    if (!isSpace(record) || !hasDueKeys(record.value, this.#nowMs())) return false;
+    for (const _ of this.#entriesOf(record, file)) return false;
+    return true;
+  }
+
+  #entriesOf(record: DescribedRecord, file: number): Iterable<StoreEntry> {
+    const { key, value, expiresAtMs, serial } = record;
     if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
-    const keys = openRoot(value, this.logs.pages.sourceFor(this.logs.files[file].log));
-    const keyMs = timesOfRoot(viewOf(value), 0)?.keyMs ?? expiresAtMs;
-    return partsOfCollection({ key: key.slice(), expiresAtMs: keyMs || undefined }, keys.get('') as Entry);
+    return isSpace(record)
+      ? partsOfSpaceRoot({ key, value, expiresAtMs }, this.#pagesOf(file), this.#nowMs())
+      : this.#partsOfCollection(record, file);
+  }
+
+  #partsOfCollection({ key, value, expiresAtMs }: DescribedRecord, file: number): Iterable<KeyEntry> {
+    const entry = openRoot(value, this.#pagesOf(file)).get('') as Entry;
+    return partsOfCollection({ key: key.slice(), expiresAtMs: ownExpiryOf(value, expiresAtMs) }, entry);
+  }
+
+  #pagesOf(file: number): PageSource {
+    return this.logs.pages.sourceFor(this.logs.files[file].log);
   }
 
   /** Reads only the files that have a chosen record. */
@@ -173,4 +200,8 @@ export class BackupContents {
       if (cursor.ordinal + 1 !== records) throw changedFileError(segment.file, cursor.end);
     }
   }
+}
+
+function isSpace({ value, serial }: DescribedRecord): boolean {
+  return serial?.hasRoot === true && spaceBytesOf(value) !== undefined;
 }

@@ -1,11 +1,11 @@
 import { textBytes } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../collections/atomic-database.js';
 import { bytesOfKey } from '../../collections/buckets/key-record.js';
-import { type Entry, STRING_TYPE } from '../../collections/entry.js';
+import type { Entry } from '../../collections/entry.js';
 import type { PageSource } from '../../collections/page-reader.js';
 import type { KeyEntry } from '../../migrate/entry.js';
+import { entriesOfKey, openRoot } from '../../migrate/root-elements.js';
 import type { RestorePart } from './restore-part.js';
-import { openRoot, partsOfCollection } from './root-elements.js';
 
 /** How many names are read at a time. */
 const NAMES_PER_SCAN = 1000;
@@ -47,13 +47,8 @@ export class DatabaseSnapshot {
   /** The chosen keys that have not expired, each collection in parts. */
   *entries(nowMs: number): Generator<KeyEntry, void> {
     const database = this.target;
-    for (const [name, entry] of this.#listed(this.#open(nowMs))) {
-      if (entry === undefined) continue;
-      const key = textBytes(name);
-      const expiresAtMs = entry.expiresAtMs || undefined;
-      if (entry.type === STRING_TYPE) yield { kind: 'key', key, database, expiresAtMs, value: textBytes(entry.text) };
-      else yield* partsOfCollection({ key, database, expiresAtMs }, entry);
-    }
+    for (const [name, entry] of this.#listed(this.#open(nowMs)))
+      if (entry !== undefined) yield* entriesOfKey({ key: textBytes(name), database }, entry);
   }
 
   #open(nowMs: number): AtomicDatabase {

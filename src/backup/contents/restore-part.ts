@@ -1,6 +1,6 @@
 import type { WireApplication } from '@memdb/protocol';
 import { byteText, keyPrefixOf, ownerOfDatabase } from '@memdb/protocol';
-import type { KeyEntry } from '../../migrate/entry.js';
+import type { StoreEntry } from '../../migrate/entry.js';
 import { addressIn, placeOf, requireDatabase } from '../../migrate/key-address.js';
 import { type DatabaseOwners, describeDatabase } from '../../model/database-names.js';
 import { databaseOfBytes, isAtomicDatabase, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
@@ -23,6 +23,8 @@ export interface PartOptions {
   /** The database that gets the keys of `database`. */
   readonly as?: number | undefined;
   readonly prefix?: string | undefined;
+  /** One space, by its whole name. */
+  readonly space?: string | undefined;
   /** One store of the application. */
   readonly store?: 'main' | 'redis' | undefined;
   /** With it, `database` and `as` are numbers of its Redis store, and `prefix` is a part of the names that it uses. */
@@ -39,7 +41,9 @@ export class RestorePart {
   readonly database: number | undefined;
   /** The database of the cluster that gets its keys, if one is chosen. */
   readonly as: number | undefined;
+  /** That of one space is its name. */
   readonly prefix: string;
+  readonly space: string | undefined;
   readonly store: PartOptions['store'];
   readonly isWhole: boolean;
   /** Whether the keys go into another database. */
@@ -49,7 +53,7 @@ export class RestorePart {
   readonly #prefixText: string;
 
   /** Throws `CliError` if the options do not go together. */
-  constructor({ database, as, prefix, store, application, owners }: PartOptions = {}) {
+  constructor({ database, as, space, prefix = space, store, application, owners }: PartOptions = {}) {
     if (as !== undefined && database === undefined)
       throw usage('--as needs --database, which names the database in the backup');
     if (
@@ -66,9 +70,11 @@ export class RestorePart {
     if (store === 'main' && database !== undefined)
       throw usage('the main store has no databases: leave out --database');
     // A script with an unset variable must not restore everything.
+    if (space === '') throw usage('--space is empty; give the name of a space');
     if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
     this.prefix = prefix ?? '';
-    this.store = store;
+    this.space = space;
+    this.store = space === undefined ? store : 'main';
     this.isWhole = (database ?? prefix ?? store ?? application) === undefined;
     this.application = application;
     this.isMoved = as !== undefined && as !== database;
@@ -114,6 +120,7 @@ export class RestorePart {
 
   /** For a database of the backup. */
   hasDatabase(database: number): boolean {
+    if (this.space !== undefined) return database === 0;
     if (this.application === undefined || this.database !== undefined) return (this.database ?? database) === database;
     const isOwn = database === 0 || ownerOfDatabase([this.application.saved], database) !== undefined;
     return isOwn && this.#hasStoreOf(database);
@@ -148,7 +155,7 @@ export class RestorePart {
 
   /** Counters belong to database 0, and no other can take them. */
   get mayHaveCounters(): boolean {
-    return (this.database ?? 0) === 0 && !this.isMoved && this.#hasStoreOf(0);
+    return this.space === undefined && (this.database ?? 0) === 0 && !this.isMoved && this.#hasStoreOf(0);
   }
 
   hasCounter(name: Uint8Array): boolean {
@@ -163,8 +170,12 @@ export class RestorePart {
   }
 
   /** An entry of the databases 0 to 15, in the database that gets it. */
-  place(entry: KeyEntry): KeyEntry {
+  place(entry: StoreEntry): StoreEntry {
     if (!this.isMoved) return entry;
+    if (entry.kind === 'space') {
+      const message = `nothing is restored, because only database 0 can have the space ${showValue(entry.key)}; leave out --as, or choose other keys with --prefix`;
+      throw new CliError('usage', ExitCode.failed, message);
+    }
     const { database, name } = placeOf(entry);
     const address = addressIn(this.targetOf(database), name);
     if (name.length > 0 ? placeOf(address).database === this.as : this.as !== 0) return { ...entry, ...address };
@@ -174,6 +185,7 @@ export class RestorePart {
 
   /** Names the keys of the part in one database, or in all. */
   describe(database: number | undefined): string {
+    if (this.space !== undefined) return `space ${showValue(Buffer.from(this.space))}`;
     const keys = this.prefix === '' ? 'keys' : `keys that begin with ${showValue(Buffer.from(this.prefix))}`;
     if (database !== undefined) return `${keys} in ${this.describeTarget(database)}`;
     return this.application === undefined ? keys : `${keys} of the application ${this.application.saved.name}`;
@@ -188,6 +200,7 @@ export class RestorePart {
 
   #begins(name: Uint8Array): boolean {
     const prefix = this.#prefixBytes;
+    if (this.space !== undefined) return prefix.equals(name);
     return prefix.length === 0 || prefix.compare(name, 0, Math.min(name.length, prefix.length)) === 0;
   }
 }

@@ -1,7 +1,8 @@
 import { Namespace, textBytes } from '@memdb/protocol';
 import { EXPIRY_TOLERANCE_MS } from '../../migrate/codecs/differences.js';
-import type { KeyEntry } from '../../migrate/entry.js';
+import type { KeyEntry, StoreEntry } from '../../migrate/entry.js';
 import type { KeyAddress } from '../../migrate/key-address.js';
+import type { SpacePart } from '../../migrate/space-part.js';
 import { CollectionError } from '../../migrate/target/key-commands.js';
 import type { ReadKey, ReadOptions } from '../../migrate/target/read-key.js';
 import { openKeys } from '../../migrate/target/whole-keys.js';
@@ -15,11 +16,13 @@ class Digest implements KeyAddress {
   readonly key: Uint8Array;
   readonly database: number | undefined;
   sum = 0;
-  /** When the key expires, or its last field does. */
+  /** When the key expires, or its last field or inner key does. */
   endsAtMs = 0;
-  /** Fields that expire by then do not count. */
+  /** Fields and inner keys that expire by then do not count. */
   readonly horizonMs: number;
   #elements = 0;
+  /** The key of a space whose last part has not come yet. */
+  #inner: Digest | undefined;
 
   constructor({ key, database }: KeyAddress, horizonMs: number) {
     this.key = Buffer.from(key);
@@ -27,7 +30,24 @@ class Digest implements KeyAddress {
     this.horizonMs = horizonMs;
   }
 
-  add(entry: KeyEntry): void {
+  add(entry: StoreEntry): void {
+    if (entry.kind === 'space') this.#addKeys(entry);
+    else this.#addContent(entry);
+  }
+
+  #addKeys(entry: SpacePart): void {
+    for (const inner of entry.entries) {
+      this.#inner ??= new Digest(inner, this.horizonMs);
+      this.#inner.add(inner);
+      if (inner.kind === 'collection' && inner.hasMore) continue;
+      const { sum, endsAtMs } = this.#inner;
+      this.#inner = undefined;
+      this.endsAtMs = Math.max(this.endsAtMs, Math.min(endsAtMs, entry.expiresAtMs ?? Number.POSITIVE_INFINITY));
+      if (endsAtMs > this.horizonMs) this.sum = (this.sum + nameHash(Namespace.key, inner.key, sum)) >>> 0;
+    }
+  }
+
+  #addContent(entry: KeyEntry): void {
     const keyMs = entry.expiresAtMs ?? Number.POSITIVE_INFINITY;
     if (entry.kind === 'key' || entry.type !== 'hash') this.endsAtMs = keyMs;
     if (entry.kind === 'key') {
@@ -47,7 +67,7 @@ class Digest implements KeyAddress {
 
 /** Reads the keys of a backup from the cluster, and compares them. */
 export async function readBack(
-  entries: Iterable<KeyEntry>,
+  entries: Iterable<StoreEntry>,
   options: ReadOptions,
   onKey: (address: KeyAddress, finding: Finding) => void,
 ): Promise<void> {
@@ -58,7 +78,7 @@ export async function readBack(
     for (const entry of entries) {
       digest ??= new Digest(entry, horizonMs());
       digest.add(entry);
-      if (entry.kind === 'collection' && entry.hasMore) continue;
+      if (entry.kind !== 'key' && entry.hasMore) continue;
       yield digest;
       digest = undefined;
     }

@@ -1,4 +1,5 @@
 import type { Client } from '@memdb/client';
+import { withRetries } from '../../migrate/target/attempt.js';
 import { scanDatabase } from '../../migrate/target/scan-database.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -17,6 +18,11 @@ export async function requireEmpty(
   if (part.isWhole && (await client.keysBytes({ timeoutMs }).next()).done !== true) {
     const message =
       'the cluster is not empty. To go on with a restore that was interrupted, or to add what is missing, use --merge: keys that exist stay as they are. To let the values of the backup win, use --overwrite. To restore only a part, use --database or --prefix';
+    throw new CliError('cluster-not-empty', ExitCode.failed, message);
+  }
+  if (part.space !== undefined) {
+    if (!(await withRetries(() => client.contains(part.prefixIn(0), { timeoutMs, consistency: 'quorum' })))) return;
+    const message = `the cluster has a ${part.describe(0)}, or another value at that key, so nothing is restored. --overwrite replaces it as a whole`;
     throw new CliError('cluster-not-empty', ExitCode.failed, message);
   }
   for (const database of databases) {

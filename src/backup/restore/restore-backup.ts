@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
-import type { WireSetting } from '@memdb/protocol';
+import { capabilitiesOf, type WireSetting } from '@memdb/protocol';
 import { databaseLimitsOf } from '../../config/cluster-settings.js';
-import type { KeyEntry } from '../../migrate/entry.js';
+import type { StoreEntry } from '../../migrate/entry.js';
 import { raiseStamps, restoreMarginOf } from '../../migrate/target/raise-stamps.js';
 import { FITS_AS_IT_IS, type Fit, Room } from '../../migrate/target/room.js';
 import { exceededLimit } from '../../migrate/target/size-limits.js';
@@ -14,6 +14,7 @@ import { readClusterClock } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { BackupManifest } from '../backup-manifest.js';
+import { topologyOf } from '../cluster-snapshot.js';
 import { BackupContents, type BackupCounts, type ContentsOptions } from '../contents/backup-contents.js';
 import { type ApplicationPart, type PartOptions, RestorePart } from '../contents/restore-part.js';
 import type { LocalBackup } from '../local-backup.js';
@@ -75,7 +76,7 @@ export interface RestoreResult extends BackupCounts, Written {
 /**
  * Writes the newest version of every key of a backup into a cluster of any size, as ordinary quorum writes with fresh
  * stamps. Deleted keys and expired values are left out; future expiry times are kept. Counters are set to their value
- * in the backup. A collection appears whole or not at all, and an atomic database serves only once it is whole.
+ * in the backup. A collection or space appears whole or not at all, and an atomic database serves only once it is whole.
  *
  * All data is there if the result has no `shortfalls`. After an interruption, a run with `merge` continues without
  * rewriting the keys that exist.
@@ -148,7 +149,8 @@ export async function restoreApplication(
 ): Promise<RestoreResult> {
   const { client } = given;
   const options = client && { ...given, client };
-  const isPart = options !== undefined && (chosen.database ?? chosen.prefix ?? chosen.store) !== undefined;
+  const isPart =
+    options !== undefined && (chosen.database ?? chosen.prefix ?? chosen.space ?? chosen.store) !== undefined;
   const restore = (from: BackupSource, application: ApplicationPart): Promise<RestoreResult> =>
     restoreBackup(from, { ...given, part: new RestorePart({ ...chosen, application }) });
   const listed = source.manifest.applications?.find((one) => one.name === name);
@@ -197,7 +199,11 @@ async function planRestore(
   const { client, part, existing, timeoutMs, nowMs } = options;
   const limits = options.allowsLoss ? undefined : options.limits;
   const demand = (await Room.read(options)).newDemand();
-  const examine = (entry: KeyEntry): void => {
+  const examine = (entry: StoreEntry): void => {
+    if (entry.kind === 'space' && !capabilitiesOf(topologyOf(client).format).spaces) {
+      const message = `nothing is restored, because the backup has the space ${showValue(entry.key)}, and spaces need cluster format 9. Upgrade all nodes first`;
+      throw new CliError('not-supported', ExitCode.failed, message);
+    }
     requireWithin(limits, entry, part);
     demand.add(entry);
   };
@@ -238,7 +244,7 @@ async function planRestore(
   const settings = differing.filter(
     (one) => (existing === 'overwrite' || !present.has(one.name)) && !isOfLiveDatabase(one),
   );
-  function* entries(): Generator<KeyEntry, void> {
+  function* entries(): Generator<StoreEntry, void> {
     yield* contents.entries();
     for (const snapshot of atomicDatabases)
       if (markers.treatmentOf(snapshot.target) === 'add') yield* snapshot.entries(nowMs());
@@ -262,7 +268,7 @@ async function planRestore(
   };
 }
 
-function requireWithin(limits: SizeLimits | undefined, entry: KeyEntry, part: RestorePart): void {
+function requireWithin(limits: SizeLimits | undefined, entry: StoreEntry, part: RestorePart): void {
   const problem = limits && exceededLimit(entry, limits);
   if (problem === undefined) return;
   const place = entry.database === undefined ? '' : ` of ${part.describeTarget(entry.database)}`;

@@ -1,4 +1,4 @@
-import type { KeyEntry } from '../../migrate/entry.js';
+import type { StoreEntry } from '../../migrate/entry.js';
 import { type KeyAddress, placeOf } from '../../migrate/key-address.js';
 import type { ReadOptions } from '../../migrate/target/read-key.js';
 import { showValue } from '../../terminal/value-text.js';
@@ -31,7 +31,7 @@ export class RestoreCheck {
   }
 
   /** Reads these keys from the cluster. Returns how many of them are missing. */
-  async compare(entries: Iterable<KeyEntry>): Promise<number> {
+  async compare(entries: Iterable<StoreEntry>): Promise<number> {
     const { onWarning, onChecked } = this.#options;
     const before = this.missing;
     await readBack(entries, this.#options, (address, finding) => {

@@ -36,7 +36,8 @@ export function withPrefixedRelay(client: Client, keyPrefix: string): Client {
   const prefixed = withMethods(client, {
     relayCommands: (given, commands, ...rest) => {
       const [key, target] = [Buffer.from(given), stored(given)];
-      if (key.equals(target)) return client.relayCommands(given, commands, ...rest);
+      // The keys in a space have no prefix.
+      if (key.equals(target) || rest[1]?.space) return client.relayCommands(target, commands, ...rest);
       // The nodes also check the rights to the key as each command names it.
       const renamed = commands.map((words) => {
         const name = byteText(words[0]);

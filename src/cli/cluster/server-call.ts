@@ -22,6 +22,7 @@ export async function runRedisCommand(
   { io, report }: CliContext,
   database: number,
   words: readonly Uint8Array[],
+  space?: string,
 ): Promise<CommandReply> {
   const rights = await ownRights(client);
   const telemetry = new JsonTelemetry({ format: 'pretty', write: (line) => report.note(line) });
@@ -38,6 +39,7 @@ export async function runRedisCommand(
     senders: 'the commands of memdb redis',
     keyCount: () => 0,
     database,
+    ...(space !== undefined && { space: Buffer.from(space) }),
     rights: () => rights,
   });
   const [reply] = await runner.run([words], NO_REPLY_BOUND, () => {}).finally(() => local.shutDown());

@@ -1,11 +1,15 @@
 import type { CollectionPreview, PreviewedElement } from '@memdb/client';
+import { countWithNoun } from '../../migrate/omissions.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 
 /** A collection for people: its type and size, a line for each of its first elements, and how to read more. */
 export function collectionText({ type, size, elements, expiresAt }: CollectionPreview, advice: string): string {
   const expiry = expiresAt === undefined ? '' : `, expires ${expiresAt.toISOString()}`;
-  const lines = [`${type} of ${size} ${size === 1 ? 'element' : 'elements'}${expiry}`, ...elements.map(elementText)];
+  const lines = [
+    `${type} of ${countWithNoun(size, type === 'space' ? 'key' : 'element')}${expiry}`,
+    ...elements.map(elementText),
+  ];
   if (elements.length < size) lines.push(`  … and ${size - elements.length} more`);
   return `${lines.join('\n')}\n${advice}\n`;
 }

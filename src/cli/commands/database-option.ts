@@ -29,6 +29,22 @@ export function addPlaceOptions(
     });
 }
 
+/** `--space`, which only the main store has. */
+export function spaceOption(description = 'in this space'): Option {
+  return new Option('--space <name>', description).conflicts('database').argParser(parseSpace);
+}
+
+/** A script with an unset variable must not reach the main store. */
+export function parseSpace(name: string): string {
+  if (name === '') throw new InvalidArgumentError('The name of a space is not empty.');
+  return name;
+}
+
+/** Like `addPlaceOptions`, with `--space`. */
+export function addKeyspaceOptions(command: Command): Command {
+  return addPlaceOptions(command).addOption(spaceOption());
+}
+
 /** For a report on the whole cluster. */
 export function addFilterOptions(command: Command): Command {
   return addPlaceOptions(command, {

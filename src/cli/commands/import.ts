@@ -85,6 +85,7 @@ export function registerImport(program: Command, context: CliContext): void {
           encoding: options.encoding,
           nowMs,
           selection,
+          reread: io.isFile(path) ? () => io.readChunks(path) : undefined,
           needsEntries: options.mirror === true,
           ...hooks,
         });
@@ -95,7 +96,7 @@ export function registerImport(program: Command, context: CliContext): void {
           return server === undefined ? entriesOfFile(selection) : { ...server, selection };
         });
       }
-      if (options.mirror) await confirm(mirrorQuestion(chosen, options.app), options.yes === true, context);
+      if (options.mirror) await confirm(mirrorQuestion(chosen, options), options.yes === true, context);
       context.mayWrite = true;
       await withClient(context, { ...options, needsQuorum: true }, async (client) => {
         const timeoutMs = options.timeout ?? TIMEOUT_MS;
@@ -183,12 +184,14 @@ async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrReje
   yield* (await RedisSource.open(redis)).entries();
 }
 
-function mirrorQuestion({ targets, prefix, hasAllDatabases }: Selection, app: string | undefined): string {
+function mirrorQuestion({ targets, prefix, hasAllDatabases }: Selection, { app, space }: ImportOptions): string {
+  if (space !== undefined) return `Make the space ${JSON.stringify(space)} equal to that of the source?`;
   const databases =
     targets.length === 1
       ? `database ${targets[0]}`
       : `the databases ${targets[0]} to ${targets.at(-1)}, and any other that the source has,`;
-  const keys = prefix.length === 0 ? 'every key' : `every key that begins with ${JSON.stringify(`${prefix}`)}`;
+  const keys =
+    prefix.length === 0 ? 'every key and space' : `every key and space that begins with ${JSON.stringify(`${prefix}`)}`;
   const stores = hasAllDatabases
     ? `${app}'s main store and Redis store, or from the one that the source holds,`
     : `${databases} of ${app}'s Redis store`;

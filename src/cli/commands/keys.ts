@@ -1,4 +1,3 @@
-import type { Client } from '@memdb/client';
 import { describeKeys } from '@memdb/client/tools';
 import { type Command, Option } from 'commander';
 import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
@@ -12,7 +11,7 @@ import { addDataOptions, callOptions, withClient } from '../cluster/connection.j
 import { noteKeysElsewhere } from '../cluster/other-places.js';
 import { Place, type PlaceOptions } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
-import { addPlaceOptions } from './database-option.js';
+import { addKeyspaceOptions } from './database-option.js';
 import { keyText, limitOption } from './report-text.js';
 
 interface KeysOptions extends PlaceOptions {
@@ -51,18 +50,18 @@ export function registerKeysCommand(program: Command, context: CliContext): void
       sortedOption('--delimiter <text>', 'one folder for the keys that have this behind the prefix').conflicts('long'),
     )
     .addOption(limitOption('stop after so many'));
-  addDataOptions(addPlaceOptions(command)).action(async (options: KeysOptions) => {
+  addDataOptions(addKeyspaceOptions(command)).action(async (options: KeysOptions) => {
     await withClient(context, options, async (client) => {
-      const place = await Place.of(client, options.database);
+      const place = await Place.of(client, options.database, options.space);
       if (options.long === true) return listWithFacts(place, options, context);
       const { prefix, limit = Number.POSITIVE_INFINITY } = options;
-      const isOfAll = options.database === undefined && place.range.isAll && options.sorted !== true;
+      const isOfAll = (options.database ?? options.space) === undefined && place.range.isAll && options.sorted !== true;
       const database = isOfAll ? undefined : place.database;
       const owners = isOfAll ? (await knownApplications(client)).all : undefined;
       const scan =
         database === undefined
           ? client.keysBytes({ ...(prefix !== undefined && { prefix }), ...callOptions(options) })
-          : flattened(pagesOf(client, database, options));
+          : flattened(pagesOf(place, options));
       const { report, io } = context;
       report.beginList('keys');
       let count = 0;
@@ -103,12 +102,17 @@ function sortedOption(flags: string, description: string): Option {
   return new Option(flags, `sorted: ${description}`).implies({ sorted: true });
 }
 
-async function* pagesOf(client: Client, database: number, options: KeysOptions): AsyncGenerator<readonly Uint8Array[]> {
+async function* pagesOf(place: Place, options: KeysOptions): AsyncGenerator<readonly Uint8Array[]> {
+  const { client, database, space } = place;
   const { prefix = '', start, end, reverse, delimiter, limit, timeout: timeoutMs = TIMEOUT_MS } = options;
-  if (options.sorted !== true) return yield* pagesOfDatabase(client, database, prefix, timeoutMs);
+  if (options.sorted !== true) return yield* pagesOfDatabase(client, place, prefix, timeoutMs);
   // One key more shows whether the list is complete.
   const terms = { prefix, start, end, reverse, delimiter, limit: limit === undefined ? undefined : limit + 1 };
-  const range = client.database(database).rangeBytes({ ...terms, values: false, timeoutMs });
+  const range = (space ? client.space(space) : client.database(database)).rangeBytes({
+    ...terms,
+    values: false,
+    timeoutMs,
+  });
   const nextPage = () => withRetries(() => range.nextPage());
   for (let page = await nextPage(); page !== undefined; page = await nextPage())
     if (page.rows.length !== 0) yield page.rows.map(({ key }) => key);
@@ -121,13 +125,13 @@ async function* flattened<Item>(pages: AsyncIterable<readonly Item[]>): AsyncGen
 async function listWithFacts(place: Place, options: KeysOptions, context: CliContext): Promise<void> {
   const { report, io } = context;
   const { limit = Number.POSITIVE_INFINITY, timeout = TIMEOUT_MS } = options;
-  const { client, database } = place;
+  const { client } = place;
   report.beginList('keys');
   let count = 0;
   let complete = true;
-  for await (const names of pagesOf(client, database, options)) {
+  for await (const names of pagesOf(place, options)) {
     complete = names.length <= limit - count;
-    for (const facts of await describeKeys(client, database, names.slice(0, limit - count), { timeoutMs: timeout })) {
+    for (const facts of await describeKeys(client, place, names.slice(0, limit - count), { timeoutMs: timeout })) {
       const { type, bytes, elements = '-', expiresAt } = facts;
       const size = `${formatBytesCompact(bytes).padStart(7)}  ${`${elements}`.padStart(8)}`;
       report.listItem(

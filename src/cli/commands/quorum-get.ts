@@ -35,7 +35,7 @@ export function registerQuorumGet(program: Command, context: CliContext): void {
         const message = `${place.text} is replicated as a whole, so a key has no replicas of its own: use memdb get, or memdb explain`;
         throw new CliError('not-supported', ExitCode.failed, message);
       }
-      const result = await place.calls.quorumGet(key, { ...callOptions(options), replies: options.replies });
+      const result = await place.databaseCalls.quorumGet(key, { ...callOptions(options), replies: options.replies });
       if (result.bytes === undefined) context.exitCode = ExitCode.notFound;
       const elsewhere =
         result.bytes === undefined && (await noteKeyElsewhere(context, place, key, { command: 'memdb get' }));

@@ -8,7 +8,7 @@ import { noteKeyElsewhere } from '../cluster/other-places.js';
 import { Place, type PlaceOptions } from '../cluster/place.js';
 import { type CommandReply as Reply, runRedisCommand } from '../cluster/server-call.js';
 import type { CliContext } from '../context/cli-context.js';
-import { addPlaceOptions } from './database-option.js';
+import { addPlaceOptions, spaceOption } from './database-option.js';
 
 /** How commands answer for an absent key. */
 const EMPTY_REPLY = /^(null|0|-2|"none"|\[(null,?)*\])$/;
@@ -20,15 +20,17 @@ export function registerRedis(program: Command, context: CliContext): void {
     .description('run a Redis command, to show or edit a key of any type and database')
     .argument('<words...>', 'such as HSET user:1 name Ada');
   addPlaceOptions(command, { app: "in this application's Redis store", database: 'the Redis database (default: 0)' });
-  addDataOptions(command).action(async (words: readonly string[], options: PlaceOptions) => {
+  addDataOptions(command.addOption(spaceOption())).action(async (words: readonly string[], options: PlaceOptions) => {
     await withClient(context, options, async (client) => {
-      const place = hasKeyPrefix(client) ? await Place.of(client, options.database ?? 0) : undefined;
+      const place =
+        hasKeyPrefix(client) && options.space === undefined ? await Place.of(client, options.database ?? 0) : undefined;
       context.mayWrite = true;
       const reply = await runRedisCommand(
         client,
         context,
         options.database ?? 0,
         words.map((word) => Buffer.from(word)),
+        options.space,
       );
       if (reply instanceof Error) throw new CliError('command-failed', ExitCode.failed, reply.message);
       const [result, key] = [jsonOf(reply), words[1]];

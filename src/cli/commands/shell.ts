@@ -8,7 +8,7 @@ import type { CliContext } from '../context/cli-context.js';
 import { Report } from '../context/report.js';
 import { SharedClients } from '../shell/shared-clients.js';
 import { splitWords } from '../shell/split-words.js';
-import { addPlaceOptions } from './database-option.js';
+import { addKeyspaceOptions } from './database-option.js';
 
 /** The commands that the shell accepts, each with the words that completion offers after it. */
 const COMMANDS: Readonly<Record<string, readonly string[]>> = {
@@ -20,6 +20,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   'quorum-get': [],
   counter: ['get', 'add', 'subtract'],
   keys: ['--prefix', '--limit', '--long'],
+  space: ['list', 'size', 'expire', 'drop'],
   redis: [],
   databases: [],
   nodes: [],
@@ -33,6 +34,8 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
 };
 /** These take neither `--app` nor `--database`. */
 const CLUSTER_COMMANDS: readonly string[] = ['nodes', 'ring', 'status'];
+/** These work in the space of the shell. */
+const SPACE_COMMANDS: readonly string[] = ['get', 'set', 'delete', 'cas', 'contains', 'keys', 'redis'];
 const BUILTIN_COMMANDS: readonly string[] = ['help', 'exit', 'quit'];
 const HELP = `commands: ${Object.keys(COMMANDS).join(', ')}
 COMMAND --help explains one; exit, quit or Ctrl-D ends the shell
@@ -40,7 +43,7 @@ COMMAND --help explains one; exit, quit or Ctrl-D ends the shell
 
 /** `memdb shell`: runs data commands line by line, over one connection. */
 export function registerShell(program: Command, context: CliContext): void {
-  addPlaceOptions(program.command('shell'))
+  addKeyspaceOptions(program.command('shell'))
     .description('take commands line by line, with history and completion, over one connection; input may be piped')
     .option('--url <url>', URL_HELP)
     .action(async (options: PlaceOptions) => {
@@ -49,7 +52,7 @@ export function registerShell(program: Command, context: CliContext): void {
       const clients = new SharedClients(context.connect);
       const io = shellIo(context.io, options.url);
       const { inputIsTerminal } = context.io;
-      const place = [options.app, options.database].filter((part) => part !== undefined).join('/');
+      const place = [options.app, options.database, options.space].filter((part) => part !== undefined).join('/');
       try {
         // Fails at once if there is no such place.
         if (place !== '') await withPlace(context, options, async () => {});
@@ -97,10 +100,11 @@ async function runLine(
 }
 
 /** Gives a command's words the place of the shell. They come first, so that the options of the line win. */
-function inPlace(name: string, words: readonly string[], { app, database }: PlaceOptions): readonly string[] {
+function inPlace(name: string, words: readonly string[], { app, database, space }: PlaceOptions): readonly string[] {
   if (CLUSTER_COMMANDS.includes(name)) return words;
   const ofApp = app === undefined ? [] : [`--app=${app}`];
-  if (name === 'counter') return words.length === 0 ? words : words.toSpliced(1, 0, ...ofApp);
+  if (name === 'counter' || name === 'space') return words.length === 0 ? words : words.toSpliced(1, 0, ...ofApp);
+  if (space !== undefined && SPACE_COMMANDS.includes(name)) return [...ofApp, `--space=${space}`, ...words];
   return [...ofApp, ...(database === undefined ? [] : [`--database=${database}`]), ...words];
 }
 

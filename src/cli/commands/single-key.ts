@@ -10,15 +10,15 @@ import { type PlaceOptions, withPlace } from '../cluster/place.js';
 import { readingAdvice, readKey } from '../cluster/read-value.js';
 import type { CliContext } from '../context/cli-context.js';
 import { collectionFields, collectionText } from './collection-text.js';
-import { addPlaceOptions } from './database-option.js';
+import { addKeyspaceOptions } from './database-option.js';
 
 /** `memdb get KEY`: prints the raw value. A newline is added only on a terminal and in the shell. */
 export function registerGet(program: Command, context: CliContext): void {
   const command = program
     .command('get')
-    .description('print the value of a key, or the first elements of a collection')
+    .description('print the value of a key, or the beginning of a collection or a space')
     .argument('<key>');
-  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
+  addDataOptions(addKeyspaceOptions(command), { consistency: 'quorum' }).action(
     async (key: string, options: PlaceOptions) => {
       await withPlace(context, options, async (place) => {
         const { io, report } = context;
@@ -50,7 +50,7 @@ export function registerGet(program: Command, context: CliContext): void {
 /** `memdb contains KEY`: prints true or false; the exit code says the same (0 or 3). */
 export function registerContains(program: Command, context: CliContext): void {
   const command = program.command('contains').description('say whether a key has a value').argument('<key>');
-  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
+  addDataOptions(addKeyspaceOptions(command), { consistency: 'quorum' }).action(
     async (key: string, options: PlaceOptions) => {
       await withPlace(context, options, async (place) => {
         const found = await place.calls.contains(key, callOptions(options));
@@ -76,7 +76,7 @@ export function registerCas(program: Command, context: CliContext): void {
     .argument('<key>')
     .argument('<values...>', 'EXPECTED NEXT, or NEXT alone with --absent')
     .option('--absent', 'the key must not exist');
-  addDataOptions(addPlaceOptions(command)).action(
+  addDataOptions(addKeyspaceOptions(command)).action(
     async (key: string, values: readonly string[], options: CasOptions) => {
       const wanted = options.absent === true ? 1 : 2;
       if (values.length !== wanted)
@@ -116,7 +116,7 @@ export function registerSet(program: Command, context: CliContext): void {
     .argument('[value]', 'the value; - reads standard input')
     .option('--file <path>', 'store the bytes of a file')
     .option('--ttl <time>', 'the value is absent after this time: 500ms, 10s, 5m, 2h, 7d', parseTtl);
-  addDataOptions(addPlaceOptions(command), { consistency: 'quorum' }).action(
+  addDataOptions(addKeyspaceOptions(command), { consistency: 'quorum' }).action(
     async (key: string, argument: string | undefined, options: SetOptions) => {
       const value = await readValue(argument, options.file, context.io);
       const bytes = typeof value === 'string' ? Buffer.byteLength(value) : value.length;

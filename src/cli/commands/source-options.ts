@@ -7,7 +7,7 @@ import { SystemTimers } from '../../platform/process/system-time.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { DataOptions } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { addPlaceOptions, databaseOption } from './database-option.js';
+import { addPlaceOptions, databaseOption, spaceOption } from './database-option.js';
 
 /** The options by which `import` and `compare` choose keys of a source, and their place in MemDB. */
 export interface SourceOptions extends DataOptions {
@@ -16,6 +16,7 @@ export interface SourceOptions extends DataOptions {
   readonly fromDatabase?: number;
   readonly atomic?: true;
   readonly prefix?: string;
+  readonly space?: string;
   readonly skipOtherTypes?: true;
 }
 
@@ -35,6 +36,7 @@ export function addSourceOptions(command: Command): Command {
     )
     .addOption(new Option('--atomic', 'take atomic databases: add 16 to each number').conflicts('database'))
     .option('--prefix <text>', 'only keys that begin so')
+    .addOption(spaceOption('only this space of a file').conflicts(['prefix', 'fromDatabase', 'atomic', 'from', 'with']))
     .option('--skip-other-types', 'do not fail because of the types of Redis modules');
 }
 

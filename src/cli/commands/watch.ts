@@ -7,7 +7,7 @@ import { addDataOptions } from '../cluster/connection.js';
 import { noteKeysElsewhere } from '../cluster/other-places.js';
 import { type PlaceOptions, withPlace } from '../cluster/place.js';
 import type { CliContext } from '../context/cli-context.js';
-import { addPlaceOptions } from './database-option.js';
+import { addKeyspaceOptions } from './database-option.js';
 
 interface WatchOptions extends PlaceOptions {
   readonly prefix?: string;
@@ -28,10 +28,11 @@ export function registerWatch(program: Command, context: CliContext): void {
       '--collections',
       'with --json: a written collection is a put with its type, and not of the kind collection',
     );
-  addDataOptions(addPlaceOptions(command), { timeout: 'none' }).action(async (options: WatchOptions) => {
+  addDataOptions(addKeyspaceOptions(command), { timeout: 'none' }).action(async (options: WatchOptions) => {
     const { report, io } = context;
     if (options.counters && options.database !== undefined)
       command.error('error: counters belong to no database, so leave out --database');
+    if (options.counters && options.space !== undefined) command.error('error: a space has no counters');
     await withPlace(context, options, async (place) => {
       const { client } = place;
       const { prefix, from, counters, timeout: timeoutMs } = options;

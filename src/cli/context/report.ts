@@ -47,6 +47,14 @@ export class Report {
     else this.#io.writeOutput(`${escapeToSingleLine(asString(text).slice(0, -1))}\n`);
   }
 
+  /** Like `listItem` for each, whose text is its document. A pipe or file gets them in one write. */
+  listDocuments(documents: readonly JsonValue[]): void {
+    const lines = documents.map((document) => `${JSON.stringify(document)}\n`);
+    if (this.json || this.#io.outputIsTerminal)
+      for (const [at, line] of lines.entries()) this.listItem(documents[at], line);
+    else if (lines.length > 0) this.#io.writeOutput(lines.join(''));
+  }
+
   /** Ends the list begun by `beginList`. With `--json`, `fields` are printed after the list in the same document. */
   endList(fields: JsonObject): void {
     if (this.json) this.#io.writeOutput(`],${JSON.stringify(fields).slice(1)}\n`);

@@ -1,9 +1,10 @@
 import { deleteKeys } from '@memdb/client/tools';
 import { partsOf } from '../collection-part.js';
-import type { EntryOrRejection } from '../entry.js';
+import type { EntryOrRejection, KeyEntry } from '../entry.js';
 import { idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import type { Selection } from '../selection.js';
+import { partsOfSpace } from '../space-part.js';
 import { withRetries } from '../target/attempt.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { CollectionError } from '../target/key-commands.js';
@@ -12,6 +13,8 @@ import { besideStored, keyEntryOf } from '../target/whole-keys.js';
 import { differenceOf, hasSameDeliveries } from './key-difference.js';
 
 const DELETIONS_PER_REQUEST = 256;
+
+const inParts = (entry: KeyEntry): KeyEntry[] => (entry.kind === 'key' ? [entry] : [...partsOf(entry, entry.elements)]);
 
 /** Makes the chosen keys of the cluster equal to those of a source. */
 export class Mirror {
@@ -43,8 +46,11 @@ export class Mirror {
       if (entry.expiresAtMs === undefined || entry.expiresAtMs > this.#options.nowMs()) this.#seen.set(id, true);
       const isKnown = isFirst && !(stored instanceof CollectionError);
       if (isKnown && differenceOf(entry, stored) === undefined && hasSameDeliveries(entry, stored)) this.unchanged++;
-      else if (entry.kind === 'key') yield line;
-      else for (const part of partsOf(entry, entry.elements)) yield { place: line.place, entry: part };
+      else
+        for (const part of entry.kind === 'space'
+          ? partsOfSpace(entry, entry.entries.flatMap(inParts))
+          : inParts(entry))
+          yield { place: line.place, entry: part };
     }
     this.isComplete = isComplete;
   }

@@ -13,6 +13,7 @@ import { KeyMap } from '../key-map.js';
 import { needsValkey } from '../libraries.js';
 import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-key.js';
+import { SpaceSkipped } from '../target/read-space.js';
 import { keyEntryOf, readWholeKeys, type StoredKey, withWholeKeys } from '../target/whole-keys.js';
 
 interface RdbTarget {
@@ -45,6 +46,8 @@ export interface RdbExportOptions extends ReadOptions, RdbTarget {
   readonly isOneDatabase: boolean;
   /** Two databases may become one, if no name is in both. */
   readonly merges: boolean;
+  /** Called for each space, which is left out. */
+  readonly onSpace: (address: KeyAddress) => void;
   readonly write: (bytes: Uint8Array) => Promise<void>;
   /** Called for a key that is left out, or not written for every server as it is; or with the description of a library. */
   readonly onIncomplete: (subject: KeyAddress | string, reason: string) => void;
@@ -74,15 +77,16 @@ export async function exportRdb(options: RdbExportOptions): Promise<void> {
     for (const entry of options.copied()) yield { place: '', entry };
   }
   async function* keys(): AsyncGenerator<readonly [KeyAddress, StoredKey]> {
-    yield* readWholeKeys(options, addresses());
+    yield* readWholeKeys({ ...options, skipsSpaces: true }, addresses());
     for await (const line of withWholeKeys(copiedParts())) {
       const entry = keyEntryOf(line);
       if (entry !== undefined) yield [entry, entry];
     }
   }
   for await (const [address, entry] of keys()) {
-    if (entry instanceof CollectionError) onIncomplete(address, entry.message);
-    else if (entry !== undefined) {
+    if (entry instanceof SpaceSkipped) options.onSpace(address);
+    else if (entry instanceof CollectionError) onIncomplete(address, entry.message);
+    else if (entry !== undefined && entry.kind !== 'space') {
       const { database, name } = placeOf(address);
       const value = writableOf(entry);
       if (version < VERSION_REDIS_7_4 && hasExpiringFields(value))

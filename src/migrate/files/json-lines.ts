@@ -5,13 +5,14 @@ import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
 import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from '../entry.js';
 import { type Origin, originOfMember } from '../origin.js';
+import type { SpacePart } from '../space-part.js';
 import { partToJson } from './collection-json.js';
 
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
 /** One line of an export, in the format that `readJsonLines` reads, with the numbers of `range`. */
-export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.ALL): JsonObject {
+export function entryToJson(entry: Exclude<Entry, SpacePart>, range: DatabaseRange = DatabaseRange.ALL): JsonObject {
   if (entry.kind === 'library') return bytesField('library', textBytes(entry.code));
   const { expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
@@ -27,6 +28,13 @@ export function entryToJson(entry: Entry, range: DatabaseRange = DatabaseRange.A
     ...content,
     ...(expiresAt && { expiresAt }),
   };
+}
+
+/** A line for each key of a space. The first line of the space has its expiry. */
+export function spaceToJson({ key, entries, number, expiresAtMs }: SpacePart, range: DatabaseRange): JsonObject[] {
+  const space = { ...(!range.isAll && { store: 'main' }), ...bytesField('space', key) };
+  const expiry = number === 1 && expiresAtMs !== undefined && { spaceExpiresAt: new Date(expiresAtMs).toISOString() };
+  return entries.map((entry, at) => ({ ...space, ...(at === 0 && expiry), ...entryToJson(entry) }));
 }
 
 /** The first line of an export has one of these members, and the last the other. Both are null, so older imports ignore them. */
@@ -58,11 +66,16 @@ export async function* readJsonLines(
       yield { place, reason: `it is not JSON: ${problem}` };
       continue;
     }
+    let [begins, ends] = [false, false];
     const { found, origin } = parseJsonEntry(json, place, options.nowMs(), (name) => {
-      unended += Number(name === EXPORT_BEGINS) - Number(name === EXPORT_ENDS);
+      begins ||= name === EXPORT_BEGINS;
+      ends ||= name === EXPORT_ENDS;
     });
+    if (begins && unended > 0) yield { place: `the export before ${place}`, reason: CUT_OFF };
+    else if (begins) unended++;
+    if (ends) unended--;
     if (origin !== undefined) await options.onOrigin?.(origin);
-    if (found !== undefined) yield found;
+    if (found !== undefined) yield begins && 'entry' in found ? { ...found, beginsExport: true } : found;
   }
   if (unended > 0) yield { place: 'the end', reason: CUT_OFF };
 }

@@ -7,12 +7,15 @@ import { readJsonLines, readJsonList } from './json-lines.js';
 import { nameOfFile, recognizeFormat } from './other-formats.js';
 import { readRdbFile } from './read-rdb-file.js';
 import { peekText, readText } from './read-text.js';
+import { withSpacesJoined } from './space-lines.js';
 
 export interface FileOptions {
   /** Path of the file to import, as the user typed it; `-` is standard input. */
   readonly path: string;
   readonly encoding: string | undefined;
   readonly nowMs: () => number;
+  /** Reads the file once more; undefined for a pipe. */
+  readonly reread?: (() => AsyncIterable<Uint8Array>) | undefined;
   /** Default: all entries. */
   readonly selection?: Selection;
   /** Text without any entry is an error, since that is what a failed program before a pipe leaves. */
@@ -35,10 +38,13 @@ export async function* readFile(
   chunks: AsyncIterable<Uint8Array>,
   options: FileOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  const { path, selection = new Selection({}) } = options;
+  const { path, encoding, nowMs, reread, selection = new Selection({}) } = options;
   const { isRdb, bytes } = await recognizeFormat(chunks, path);
   if (isRdb) await options.beforeRdb?.();
-  yield* isRdb ? readRdbFile(bytes, path, selection) : selection.select(readTextFile(bytes, options));
+  const again = reread && (() => readTextFile(reread(), { path, encoding, nowMs }));
+  yield* isRdb
+    ? readRdbFile(bytes, path, selection)
+    : selection.select(withSpacesJoined(readTextFile(bytes, options), nowMs, again));
   selection.requireSource(nameOfFile(path));
 }
 

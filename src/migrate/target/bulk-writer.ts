@@ -127,8 +127,11 @@ export class BulkWriter<Item extends KeyEntry> {
       if (passing instanceof MemDbError) await beforeRetry?.(passing);
       const breaks = (error: unknown): boolean =>
         breaksLocks === true && attempt < ATTEMPTS_MAX && error instanceof MemDbError && error.code === 'wrong-type';
+      // A space is no lock, and stays.
+      const orStays = (error: unknown): unknown => (breaks(error) ? undefined : Promise.reject(error));
       for (const [at, { entry }] of left.entries())
-        if (breaks(errors[at])) await withRetries(() => breakLock(client, entry.key, 'all', { timeoutMs }));
+        if (breaks(errors[at]))
+          await withRetries(() => breakLock(client, entry.key, 'all', { timeoutMs })).catch(orStays);
       left = left.filter((item, at) => {
         const error = errors[at];
         if (error === undefined) this.written++;

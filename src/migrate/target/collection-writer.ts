@@ -1,14 +1,16 @@
 import { MemDbError } from '@memdb/client';
+import { type RespValue, SpaceCommand } from '@memdb/protocol';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { latin1 } from '../../terminal/value-text.js';
-import { type CollectionPart, follows } from '../collection-part.js';
+import { type CollectionPart, follows, type Part } from '../collection-part.js';
 import { idOf, type KeyAddress } from '../key-address.js';
 import type { Words } from '../replies.js';
+import type { SpacePart } from '../space-part.js';
 import { ATTEMPTS_MAX, withRetries } from './attempt.js';
-import { isTooLarge, type KeyCommands } from './key-commands.js';
+import { isTooLarge, type KeyCommands, orThrow } from './key-commands.js';
 import { isPassing, ReplyLost } from './settled-relay.js';
-import { StagedCollection } from './staged-collection.js';
-import { isOneTransaction, replaceCommands } from './write-commands.js';
+import { overOtherValue, StagedCollection } from './staged-collection.js';
+import { isOneTransaction, replaceCommands, spaceCommit } from './write-commands.js';
 import { isItemError, refusalOf, reportRefusal, type WriteOptions } from './write-options.js';
 import { WriteWindow } from './write-window.js';
 
@@ -17,13 +19,13 @@ const KEYS_IN_FLIGHT = 64;
 
 /** A collection whose last part has not come yet. */
 interface OpenCollection {
-  last: CollectionPart;
+  last: Part;
   readonly place: string;
   /** Undefined if its parts are skipped, because the key is kept or the collection was refused. */
   staged: StagedCollection | undefined;
 }
 
-/** Writes collections so that each appears at its key whole, with its expiry, or not at all. */
+/** Writes collections, or spaces if its commands run in those, so that each appears at its key whole, with its expiry, or not at all. */
 export class CollectionWriter {
   readonly #options: WriteOptions;
   readonly #commands: KeyCommands;
@@ -41,7 +43,7 @@ export class CollectionWriter {
   }
 
   /** Takes the next part. Waits while too much is in flight; rejects once any write has failed permanently. */
-  async add(part: CollectionPart, place: string): Promise<void> {
+  async add(part: Part, place: string): Promise<void> {
     const open = this.#open;
     if (open !== undefined && follows(part, open.last)) {
       open.last = part;
@@ -82,7 +84,9 @@ export class CollectionWriter {
   async refuseUnfinished(): Promise<void> {
     const open = this.#open;
     await this.abandon();
-    if (open?.staged !== undefined) this.#refuse(open.last, open.place, `its part ${open.last.number + 1} is missing`);
+    // The reader of a file has said why a space lacks its end.
+    if (open?.staged !== undefined && open.last.kind !== 'space')
+      this.#refuse(open.last, open.place, `its part ${open.last.number + 1} is missing`);
   }
 
   /** Like `refuseUnfinished`, without a word. */
@@ -98,7 +102,7 @@ export class CollectionWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #begin(part: CollectionPart, place: string): Promise<void> {
+  async #begin(part: Part, place: string): Promise<void> {
     const open: OpenCollection = { last: part, place, staged: undefined };
     try {
       if (this.#options.unchanged?.has(idOf(part))) this.written++;
@@ -106,8 +110,8 @@ export class CollectionWriter {
         this.#keep(part);
         // An earlier run may have ended before it deleted its staging key.
         if (part.hasMore) await new StagedCollection(this.#commands, part, this.#options).discard();
-      } else if (isOneTransaction(part) && (await this.#writeInOneTransaction(part))) this.written++;
-      else open.staged = new StagedCollection(this.#commands, part, this.#options);
+      } else if (!(await this.#writeAtOnce(part)))
+        open.staged = new StagedCollection(this.#commands, part, this.#options);
     } catch (error) {
       this.#refuseOrThrow(open, error);
     }
@@ -145,6 +149,32 @@ export class CollectionWriter {
     }
   }
 
+  /** Returns false, and changes nothing, if the key must be staged. */
+  async #writeAtOnce(part: Part): Promise<boolean> {
+    if (part.kind === 'space') return this.#commitSpace(part);
+    const isWritten = isOneTransaction(part) && (await this.#writeInOneTransaction(part));
+    if (isWritten) this.written++;
+    return isWritten;
+  }
+
+  async #commitSpace(part: SpacePart, attempt = 1): Promise<boolean> {
+    const { keepsExisting, nowMs } = this.#options;
+    const commit = spaceCommit(part, nowMs());
+    if (commit === undefined) return false;
+    try {
+      const commands = keepsExisting ? [[SpaceCommand.absent], commit] : [commit];
+      const write = (): Promise<RespValue[]> => this.#commands.attempt(part.key, commands, true);
+      const replies = await overOtherValue(part.key, !keepsExisting, this.#options, write);
+      if (orThrow(replies ?? []).length === 0) this.#keep(part);
+      else this.written++;
+      return true;
+    } catch (error) {
+      if (isTooLarge(error)) return false;
+      if (isPassing(error) && attempt < ATTEMPTS_MAX) return this.#commitSpace(part, attempt + 1);
+      throw error;
+    }
+  }
+
   /** Returns false, and changes nothing, if the elements are too many for one request, or a key that must be kept has changed. */
   async #writeInOneTransaction(part: CollectionPart, attempt = 1): Promise<boolean> {
     const { keepsExisting, nowMs } = this.#options;
@@ -173,7 +203,7 @@ export class CollectionWriter {
     else throw error;
   }
 
-  #refuse(part: CollectionPart, place: string, reason: string): void {
+  #refuse(part: Part, place: string, reason: string): void {
     reportRefusal(this.#options, place, refusalOf(part, reason), part);
   }
 }

@@ -4,7 +4,7 @@ import { databaseKeyPrefix } from '../../model/database-prefix.js';
 import { liveBytesOf } from '../../model/eviction-policy.js';
 import type { Placement } from '../../storage/index/placement.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import { bytesOfEntry, type KeyEntry, type WholeCounter } from '../entry.js';
+import { bytesOfEntry, type StoreEntry, type WholeCounter } from '../entry.js';
 import { idOf, type KeyAddress } from '../key-address.js';
 import { KeyHasher } from '../key-hasher.js';
 
@@ -15,11 +15,13 @@ const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
 /** What a collection of a main store counts against its application's limit, beside what a string does. */
 const COUNTED_COLLECTION_BYTES = 76;
+/** What a space takes for each key, beside its name and value. */
+const INNER_KEY_OVERHEAD_BYTES = 12;
 const REGISTER_OVERHEAD_BYTES = 108;
 const REGISTER_PART_BYTES = 16;
 const SAMPLES_MAX = 2048;
 
-/** The size of a string, of a part of a collection, or of a counter. */
+/** The size of a string, of a part of a collection or space, or of a counter. */
 export interface EntrySize extends KeyAddress {
   /** A `large` collection has several parts, and is built beside the key that it replaces. */
   readonly kind: 'key' | 'large' | 'counter';
@@ -32,19 +34,19 @@ export interface EntrySize extends KeyAddress {
 }
 
 /** A first part that stands for a whole collection comes with the number of all its elements. */
-export function sizeOf(entry: KeyEntry, elementCount?: number): EntrySize {
+export function sizeOf(entry: StoreEntry, elementCount?: number): EntrySize {
   const { key, database } = entry;
   const keys = entry.kind === 'key' || entry.number === 1 ? 1 : 0;
   const isAtomic = database !== undefined;
-  const bytes = bytesOfEntry(entry) - key.length;
   const liveOfKey = keys * (key.length + (isAtomic ? liveBytesOf(KEY_RECORD_HEAD_BYTES, 1) : KEY_OVERHEAD_BYTES));
   const memoryOfKey = keys * (key.length + (isAtomic ? ATOMIC_KEY_OVERHEAD_BYTES : KEY_OVERHEAD_BYTES));
-  if (entry.kind === 'key')
+  if (entry.kind === 'key') {
+    const bytes = entry.value.length;
     return { kind: 'key', key, database, keys, liveBytes: liveOfKey + bytes, memoryBytes: memoryOfKey + bytes };
-  const [{ copies, overheadBytes, countedBytes }, { elements }] = [TYPE_CODECS[entry.type], entry];
-  const scale = elementCount === undefined ? 1 : elementCount / Math.max(1, elements.length);
-  const counted = elements.reduce((sum, element) => sum + countedBytes(element), 0);
-  const stored = copies * bytes + overheadBytes * elements.length;
+  }
+  const scale =
+    elementCount === undefined || entry.kind === 'space' ? 1 : elementCount / Math.max(1, entry.elements.length);
+  const { counted, stored } = contentSizeOf(entry);
   return {
     kind: entry.hasMore || entry.number > 1 || scale > 1 ? 'large' : 'key',
     ...{ key, database, keys },
@@ -53,7 +55,28 @@ export function sizeOf(entry: KeyEntry, elementCount?: number): EntrySize {
   };
 }
 
-/** A large collection, as far as a demand has its parts. */
+/** What the content of a key counts against a limit, and what it takes on a replica. */
+function contentSizeOf(entry: StoreEntry): { counted: number; stored: number } {
+  if (entry.kind === 'key') return { counted: entry.value.length, stored: entry.value.length };
+  if (entry.kind === 'collection') {
+    const [{ copies, overheadBytes, countedBytes }, { key, elements }] = [TYPE_CODECS[entry.type], entry];
+    return {
+      counted: elements.reduce((sum, element) => sum + countedBytes(element), 0),
+      stored: copies * (bytesOfEntry(entry) - key.length) + overheadBytes * elements.length,
+    };
+  }
+  const size = { counted: 0, stored: 0 };
+  for (const inner of entry.entries) {
+    const { counted, stored } = contentSizeOf(inner);
+    // An expiry has the name once more.
+    const ofKey = (inner.expiresAtMs === undefined ? 1 : 2) * (inner.key.length + INNER_KEY_OVERHEAD_BYTES);
+    size.counted += ofKey + counted;
+    size.stored += ofKey + stored;
+  }
+  return size;
+}
+
+/** A large collection or space, as far as a demand has its parts. */
 export interface LargeCollection extends KeyAddress {
   /** Whether the demand has its first part, so that this run has not begun to build it. */
   readonly isUnbegun: boolean;
@@ -144,7 +167,7 @@ export class Demand {
     return this.stores.map(({ database }) => database).filter((database) => !this.replaced.has(database));
   }
 
-  add(entry: KeyEntry): void {
+  add(entry: StoreEntry): void {
     this.addSize(sizeOf(entry), 1);
   }
 

@@ -1,4 +1,4 @@
-import { bytesOfEntry, counterOfEntry, type EntryOrRejection, type KeyEntry } from '../entry.js';
+import { bytesOfEntry, counterOfEntry, type EntryOrRejection, type StoreEntry } from '../entry.js';
 import { idOf } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import type { RedisSource } from '../source/redis-source.js';
@@ -126,7 +126,7 @@ export class ImportRoom {
   }
 }
 
-async function* keyEntriesOf(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<KeyEntry, void, undefined> {
+async function* keyEntriesOf(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<StoreEntry, void, undefined> {
   for await (const line of lines) {
     const entry = keyEntryOf(line);
     if (entry !== undefined) yield entry;

@@ -29,9 +29,6 @@ export function isTooLarge(error: unknown): boolean {
   return error instanceof MemDbError && TOO_LARGE_ERRORS.includes(error.code);
 }
 
-const isAboveValueLimit = (error: unknown): boolean =>
-  isTooLarge(error) || (error instanceof CollectionError && ARGUMENT_TOO_LONG.test(error.message));
-
 /** An atomic database that commands are sent to. */
 export interface AtomicTarget {
   readonly database: number;
@@ -39,29 +36,37 @@ export interface AtomicTarget {
   readonly markerVersion?: number | undefined;
 }
 
-/** Runs Redis commands on keys of the cluster, or of one atomic database. The commands of one call run in one step. */
+/** Runs Redis commands on keys of the cluster, of one atomic database, or in spaces. The commands of one call run in one step. */
 export class KeyCommands {
   readonly atomic: AtomicTarget | undefined;
+  /** Whether `key` is the name of a space. The commands for `query` and `attempt` then name keys of that space. */
+  readonly isInSpace: boolean;
   readonly #client: Pick<Client, 'relayCommands'>;
   readonly #timeoutMs: number;
   /** The length of the longest argument that the cluster is known to accept. */
   #acceptedBytes = 0;
 
-  constructor(client: Pick<Client, 'relayCommands'>, timeoutMs: number, atomic?: AtomicTarget) {
+  constructor(client: Pick<Client, 'relayCommands'>, timeoutMs: number, target?: AtomicTarget | 'space') {
     this.#client = client;
     this.#timeoutMs = timeoutMs;
-    this.atomic = atomic;
+    this.atomic = target === 'space' ? undefined : target;
+    this.isInSpace = target === 'space';
   }
 
   /** Returns the replies. Throws `CollectionError` if one is an error. */
   async read(key: Uint8Array, commands: readonly KeyCommand[]): Promise<RespValue[]> {
-    const whole = withKey(key, commands);
+    return orThrow(await this.query(key, withKey(key, commands)));
+  }
+
+  /** Like `read`, for whole commands. An error is a reply. */
+  async query(key: Uint8Array, commands: readonly Words[]): Promise<RespValue[]> {
     try {
-      return orThrow(await this.#run(key, whole, false, false));
+      const replies = await this.#run(key, commands, false, false);
+      if (!replies.some((reply) => ARGUMENT_TOO_LONG.test(errorOf(reply) ?? ''))) return replies;
     } catch (error) {
-      if (!isAboveValueLimit(error)) throw error;
-      return orThrow(await this.#run(key, whole, false, true));
+      if (!isTooLarge(error)) throw error;
     }
+    return this.#run(key, commands, false, true);
   }
 
   /**
@@ -138,7 +143,7 @@ export class KeyCommands {
       command.map((word) => (word instanceof Uint8Array ? word : textBytes(`${word}`))),
     );
     const stored = database === undefined ? key : databaseKeyPrefix(database);
-    const options = { timeoutMs: this.#timeoutMs };
+    const options = { timeoutMs: this.#timeoutMs, ...(this.isInSpace && { space: true }) };
     const replies = await withRetries(() => sendCommands(this.#client, stored, words, isWrite, options)).catch(
       (error: unknown) => Promise.reject(isLong ? refusalOfLongRequest(error) : error),
     );
@@ -148,7 +153,7 @@ export class KeyCommands {
   }
 }
 
-function orThrow(replies: RespValue[]): RespValue[] {
+export function orThrow(replies: RespValue[]): RespValue[] {
   for (const reply of replies) {
     const error = errorOf(reply);
     if (error !== undefined) throw new CollectionError(error);

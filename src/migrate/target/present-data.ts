@@ -1,8 +1,10 @@
 import { inParallel } from '@memdb/client/tools';
+import { SpaceCommand } from '@memdb/protocol';
 import type { KeyAddress } from '../key-address.js';
+import { errorOf, listOf, textOf } from '../replies.js';
 import { COUNTERS_IN_FLIGHT } from './counter-writer.js';
 import { type EntrySize, type LargeCollection, type StoreDemand, sizeOf } from './demand.js';
-import { CollectionError, KeyCommands } from './key-commands.js';
+import { CollectionError, KeyCommands, orThrow, withKey } from './key-commands.js';
 import type { ReadKey, ReadOptions } from './read-key.js';
 import { isCounterError, readValues } from './set-counter.js';
 import { stagingAddressOf } from './staged-collection.js';
@@ -47,14 +49,23 @@ export async function readPresentData(store: StoreDemand, options: PresenceOptio
 }
 
 export async function removeLeftovers(leftovers: readonly KeyAddress[], options: ReadOptions): Promise<void> {
-  await inParallel(leftovers, KEYS_IN_FLIGHT, (address) => commandsFor(address, options).write(address.key, [['del']]));
+  await inParallel(leftovers, KEYS_IN_FLIGHT, async (address) => {
+    const { key } = address;
+    const commands = commandsFor(address, options);
+    const [type] = await commands.read(key, [['type']]);
+    if (textOf(type) === 'space') orThrow(await inSpaces(options).attempt(key, [[SpaceCommand.drop]], true));
+    else await commands.write(key, [['del']]);
+  });
 }
 
 /** 0 also for a key that cannot be read. Its write will say why. */
 async function storedBytes(address: KeyAddress, options: PresenceOptions): Promise<number> {
   if (!isReadable(address, options)) return 0;
   try {
-    return Number((await commandsFor(address, options).read(address.key, [['memory usage']]))[0] ?? 0);
+    const { key } = address;
+    const replies = await commandsFor(address, options).query(key, withKey(key, [['type'], ['memory usage']]));
+    if (errorOf(replies[0]) !== undefined || textOf(replies[0]) !== 'space') return Number(orThrow(replies)[1] ?? 0);
+    return Number(listOf(orThrow(await inSpaces(options).query(key, [[SpaceCommand.size]]))[0])[1]);
   } catch (error) {
     if (error instanceof CollectionError) return 0;
     throw error;
@@ -91,6 +102,10 @@ async function liveBytesOf(stored: NonNullable<ReadKey>): Promise<number> {
 
 function isReadable({ key }: KeyAddress, { keyBytesMax }: PresenceOptions): boolean {
   return key.length > 0 && key.length <= keyBytesMax;
+}
+
+function inSpaces({ client, timeoutMs }: ReadOptions): KeyCommands {
+  return new KeyCommands(client, timeoutMs, 'space');
 }
 
 function commandsFor({ database }: KeyAddress, { client, timeoutMs }: ReadOptions): KeyCommands {

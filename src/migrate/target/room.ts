@@ -21,7 +21,7 @@ import type { SizeLimits } from '../../model/long-commands.js';
 import { cacheBytesWithin } from '../../model/planned-shares.js';
 import { readStatuses } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { describeKey, type KeyEntry } from '../entry.js';
+import { describeKey, type StoreEntry } from '../entry.js';
 import { idOf, placeOf } from '../key-address.js';
 import { withRetries } from './attempt.js';
 import { Demand, type LargeCollection, type StoreDemand } from './demand.js';
@@ -38,7 +38,7 @@ export interface FitOptions extends Pick<WriteOptions, 'keepsExisting' | 'stagin
   /** The settings that are about to be set. */
   readonly settings?: readonly WireSetting[];
   /** Reads the source once more, if that is possible. */
-  readonly entries?: () => AsyncIterable<KeyEntry> | Iterable<KeyEntry>;
+  readonly entries?: () => AsyncIterable<StoreEntry> | Iterable<StoreEntry>;
 }
 
 /** How a demand fits. */

@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { CommandError, readKeyPage } from '@memdb/client/tools';
+import { CommandError, type KeyHolder, readKeyPage } from '@memdb/client/tools';
 import { describeDatabase } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -34,17 +34,18 @@ export async function* scanSelection(
   }
   for (const database of targets.filter((one) => !together.includes(one)))
     for await (const names of pagesOfDatabase(client, database, `${prefix}`, timeoutMs))
-      for (const name of names) yield addressIn(database, name);
+      for (const name of names) if (selection.hasName(name)) yield addressIn(database, name);
 }
 
-/** Like `scanDatabase`, a page at a time. */
+/** Like `scanDatabase`, a page at a time, and also of a space. */
 export async function* pagesOfDatabase(
   client: Client,
-  database: number,
+  holder: KeyHolder | number,
   prefix: string,
   timeoutMs: number,
 ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
-  const range = { database, prefix: Buffer.from(prefix) };
+  const { database, space }: KeyHolder = typeof holder === 'number' ? { database: holder } : holder;
+  const range = { database, space, prefix: Buffer.from(prefix) };
   let cursor: string | undefined;
   do {
     const page = await withRetries(() => readKeyPage(client, range, cursor, { timeoutMs })).catch(

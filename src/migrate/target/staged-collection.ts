@@ -1,12 +1,16 @@
 import { createHash } from 'node:crypto';
-import { EXPIRES_AT_MS_MAX, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import { MemDbError } from '@memdb/client';
+import { EXPIRES_AT_MS_MAX, type RespValue, SpaceCommand, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/keys/roots.js';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
-import type { CollectionHead, CollectionPart } from '../collection-part.js';
+import type { CollectionPart, Part } from '../collection-part.js';
 import { addressIn, type KeyAddress, placeOf } from '../key-address.js';
-import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands } from './key-commands.js';
+import type { Words } from '../replies.js';
+import type { SpacePart } from '../space-part.js';
+import { withRetries } from './attempt.js';
+import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands, orThrow, withKey } from './key-commands.js';
 import { ReplyLost } from './settled-relay.js';
-import { addCommands, expiryCommands, groupCommands, lastIdCommands } from './write-commands.js';
+import { addCommands, expiryCommands, groupCommands, innerCommands, lastIdCommands } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
 /** The names of staging keys begin so. */
@@ -26,15 +30,56 @@ export function stagingAddressOf(address: KeyAddress, prefix: string | undefined
   return prefix === undefined ? { key, database: address.database } : addressIn(placeOf(address).database, key);
 }
 
+/** The commands on a staging key as a whole. */
+interface WholeKeyCommands {
+  readonly remove: Words;
+  readonly expire: (ttlMs: number) => Words;
+  readonly readExpiry: Words;
+  /** Negative if the key is absent. */
+  readonly expiryOf: (reply: RespValue) => number;
+}
+
+const OF_SPACE: WholeKeyCommands = {
+  remove: [SpaceCommand.drop],
+  expire: (ttlMs) => [SpaceCommand.expire, 'px', ttlMs],
+  readExpiry: [SpaceCommand.size],
+  expiryOf: (reply) => Number((reply as RespValue[])[2]) || -1,
+};
+
+const ofCollection = (key: Uint8Array): WholeKeyCommands => ({
+  remove: ['del', key],
+  expire: (ttlMs) => ['pexpire', key, ttlMs],
+  readExpiry: ['pexpiretime', key],
+  expiryOf: Number,
+});
+
+/** Runs a write of a space. If its key has another value, it deletes that first, or without `replaces` returns undefined. */
+export async function overOtherValue<Result>(
+  key: Uint8Array,
+  replaces: boolean,
+  { client, timeoutMs }: WriteOptions,
+  write: () => Promise<Result>,
+): Promise<Result | undefined> {
+  try {
+    return await write();
+  } catch (error) {
+    if (!(error instanceof MemDbError && error.code === 'wrong-type')) throw error;
+    if (!replaces) return undefined;
+    await withRetries(() => client.delete(key, { timeoutMs, consistency: 'serial' }));
+    return write();
+  }
+}
+
 /**
- * A collection that is built under a staging key, and then appears at its own key in one write. Each write gives the staging
+ * A collection or a space that is built under a staging key, and then appears at its own key in one write. Each write gives the staging
  * key another expiry, and each run has a time to live of its own. So a run notices by the expiry that another one has written.
  */
 export class StagedCollection {
   readonly #commands: KeyCommands;
-  readonly #head: CollectionHead;
+  readonly #head: Omit<Part, 'elements' | 'entries'>;
   readonly #options: WriteOptions;
   readonly #stagingKey: Uint8Array;
+  readonly #whole: WholeKeyCommands;
   /** The most items in one request. It shrinks until the cluster's limits allow the requests. */
   #itemsMax: number = ITEMS_PER_REQUEST;
   /** When the staging key was last written; undefined before its first write. */
@@ -44,11 +89,12 @@ export class StagedCollection {
   #version: number | undefined;
   readonly #ttlMs: number;
 
-  constructor(commands: KeyCommands, head: CollectionHead, options: WriteOptions) {
+  constructor(commands: KeyCommands, head: Part, options: WriteOptions) {
     this.#commands = commands;
     this.#head = head;
     this.#options = options;
     this.#stagingKey = stagingAddressOf(head, options.stagingPrefix).key;
+    this.#whole = commands.isInSpace ? OF_SPACE : ofCollection(this.#stagingKey);
     this.#ttlMs =
       STAGING_TTL_MS - (createHash('sha256').update(`${options.nowMs()}`).digest().readUInt32LE() % TTL_SPREAD_MS);
   }
@@ -57,17 +103,10 @@ export class StagedCollection {
    * Adds the next part. After the last one it stores the collection at its key, and returns true; or false if that key
    * exists and `replaces` is not set. After an error the collection is given up.
    */
-  async add(part: CollectionPart, replaces: boolean): Promise<boolean | undefined> {
-    const { type, elements, hasMore, groups = [] } = part;
+  async add(part: Part, replaces: boolean): Promise<boolean | undefined> {
     try {
-      if (TYPE_DESCRIPTORS[type].mayBeEmpty && elements.length === 0) await this.#write(addCommands(type, []));
-      await this.#writeAll(elements, (some) => addCommands(type, some));
-      if (hasMore) return undefined;
-      await this.#writeAll(lastIdCommands(part), (some) => some);
-      await this.#writeAll(
-        groups.flatMap((group) => [...groupCommands(group)]),
-        (some) => some,
-      );
+      await (part.kind === 'space' ? this.#addKeys(part) : this.#addElements(this.#stagingKey, part));
+      if (part.hasMore) return undefined;
       const isStored = await this.#publish(replaces);
       await this.discard();
       return isStored;
@@ -78,9 +117,41 @@ export class StagedCollection {
     }
   }
 
+  async #addElements(key: Uint8Array, part: CollectionPart): Promise<void> {
+    const { type, elements, hasMore, groups = [] } = part;
+    const named = (some: readonly KeyCommand[]): Words[] => withKey(key, some);
+    if (TYPE_DESCRIPTORS[type].mayBeEmpty && elements.length === 0) await this.#write(named(addCommands(type, [])));
+    await this.#writeAll(elements, (some) => named(addCommands(type, some)));
+    if (hasMore) return;
+    await this.#writeAll(lastIdCommands(part), named);
+    await this.#writeAll(
+      groups.flatMap((group) => [...groupCommands(group)]),
+      named,
+    );
+  }
+
+  /** Keys share requests. A collection that is too large for one is written element by element. */
+  async #addKeys({ entries }: Pick<SpacePart, 'entries'>): Promise<void> {
+    const [first, { nowMs }] = [entries[0], this.#options];
+    try {
+      const commands = entries.flatMap((entry) => innerCommands(entry, nowMs()));
+      return await this.#write(commands, entries.length === 1 && first.kind === 'key');
+    } catch (error) {
+      if (!isTooLarge(error)) throw error;
+      if (entries.length > 1) {
+        await this.#addKeys({ entries: entries.slice(0, entries.length >> 1) });
+        return this.#addKeys({ entries: entries.slice(entries.length >> 1) });
+      }
+      if (first.kind === 'key') throw error;
+    }
+    if (first.number === 1) await this.#write([['del', first.key]]);
+    await this.#addElements(first.key, first);
+    if (!first.hasMore) await this.#write(withKey(first.key, expiryCommands(first, nowMs())));
+  }
+
   async #writeAll<Item>(
     items: readonly Item[],
-    commandsOf: (some: readonly Item[]) => readonly KeyCommand[],
+    commandsOf: (some: readonly Item[]) => readonly Words[],
   ): Promise<void> {
     for (let at = 0; at < items.length; ) {
       const some = items.slice(at, at + this.#itemsMax);
@@ -93,27 +164,29 @@ export class StagedCollection {
         continue;
       }
       at += some.length;
-      // The key keeps a reply for each command, which takes room until a short write tells it that they have arrived.
-      if (commands.length > KEPT_REPLIES_MAX) await this.#write([]);
     }
   }
 
-  async #write(commands: readonly KeyCommand[], isIndivisible = false): Promise<void> {
+  async #write(commands: readonly Words[], isIndivisible = false): Promise<void> {
     const isFirst = this.#writtenAtMs === undefined;
     const { atomic } = this.#commands;
     const asksForVersion = atomic !== undefined && atomic.markerVersion === undefined;
-    const all: KeyCommand[] = [
-      [isFirst ? 'del' : 'pexpiretime'],
+    const { remove, expire, readExpiry, expiryOf } = this.#whole;
+    const all: Words[] = [
+      isFirst ? remove : readExpiry,
       ...commands,
-      ['pexpire', this.#ttlMs],
-      ['pexpiretime'],
-      ...(asksForVersion ? [['memdb.versions'] as const] : []),
+      expire(this.#ttlMs),
+      readExpiry,
+      ...(asksForVersion ? [['memdb.versions', this.#stagingKey]] : []),
     ];
-    const replies = await this.#commands.write(this.#stagingKey, all, isIndivisible);
-    if (!isFirst) this.#requireOwn(Number(replies[0]));
+    const replies = orThrow(await this.#commands.attempt(this.#stagingKey, all, true, isIndivisible));
+    if (!isFirst) this.#requireOwn(expiryOf(replies[0]));
     if (asksForVersion) this.#version = Number((replies.pop() as number[])[0]);
-    this.#stagedUntilMs = Number(replies.at(-1));
-    this.#writtenAtMs = this.#options.nowMs();
+    this.#stagedUntilMs = expiryOf(replies[replies.length - 1]);
+    // All that it has got so far may have expired.
+    this.#writtenAtMs = this.#stagedUntilMs < 0 ? undefined : this.#options.nowMs();
+    // The key keeps a reply for each command, which takes room until a short write tells it that they have arrived.
+    if (commands.length > KEPT_REPLIES_MAX) await this.#write([]);
   }
 
   #requireOwn(stagedUntilMs: number): void {
@@ -123,9 +196,13 @@ export class StagedCollection {
 
   /** Stores the collection at its key. Returns false if that key exists and must not be replaced. */
   async #publish(replaces: boolean): Promise<boolean> {
-    // All fields of a hash may have expired.
+    const { key } = this.#head;
+    // All fields of a hash, or all keys of a space, may have expired.
     if (this.#writtenAtMs === undefined)
-      return replaces && (await this.#commands.write(this.#head.key, [['del']])).length > 0;
+      return (
+        replaces &&
+        (await this.#writeAtKey(this.#commands.isInSpace ? OF_SPACE.remove : ['del', key], true)) !== undefined
+      );
     if (this.#commands.atomic !== undefined) return this.#copyWithinDatabase(replaces);
     // The key's replicas may have to pull the pages first. The expiry of the staging key limits the wait.
     for (;;) {
@@ -133,10 +210,17 @@ export class StagedCollection {
       const [root, hash, , , stagedUntilMs, seal] = reply as RootReply;
       if (root === undefined) throw new CollectionError(STAGING_KEY_LOST);
       this.#requireOwn(stagedUntilMs);
-      const adopt: KeyCommand = ['memdb.adopt', root, hash, this.#expiryMs(stagedUntilMs), Number(replaces)];
-      const [adoption] = await this.#commands.write(this.#head.key, [seal === undefined ? adopt : [...adopt, seal]]);
+      const adopt = ['memdb.adopt', key, root, hash, this.#expiryMs(stagedUntilMs), Number(replaces)];
+      const adoption = await this.#writeAtKey(seal === undefined ? adopt : [...adopt, seal], replaces);
       if (adoption !== Adoption.pulling) return adoption === Adoption.done;
     }
+  }
+
+  /** Undefined if the key of a space has another value, which stays. */
+  async #writeAtKey(command: Words, replaces: boolean): Promise<RespValue | undefined> {
+    const { key } = this.#head;
+    const write = async (): Promise<RespValue> => orThrow(await this.#commands.attempt(key, [command], true))[0];
+    return this.#commands.isInSpace ? overOtherValue(key, replaces, this.#options, write) : write();
   }
 
   async #copyWithinDatabase(replaces: boolean): Promise<boolean> {
@@ -162,7 +246,7 @@ export class StagedCollection {
   /** Deletes the staging key. */
   async discard(): Promise<void> {
     try {
-      await this.#commands.write(this.#stagingKey, [['del']]);
+      orThrow(await this.#commands.attempt(this.#stagingKey, [this.#whole.remove], true));
     } catch (error) {
       // If it has stayed, it expires.
       if (!(error instanceof ReplyLost)) throw error;

@@ -1,32 +1,54 @@
 import { createHash, type Hash } from 'node:crypto';
+import { byteText } from '@memdb/protocol';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import type { CollectionPart } from '../collection-part.js';
-import type { KeyEntry } from '../entry.js';
+import { type CollectionPart, typeOfPart } from '../collection-part.js';
+import { type KeyEntry, type StoreEntry, typeOfEntry } from '../entry.js';
 import { idOf, type KeyAddress } from '../key-address.js';
 import { CollectionError } from './key-commands.js';
 import { type ReadOptions, readKey } from './read-key.js';
 
-/** Sums up a collection part by part, so that two of any size can be compared. */
+/** Sums up a collection or a space part by part, so that two of any size can be compared. */
 class Digest {
   readonly #ordered: Hash = createHash('sha256');
   #unordered = 0n;
   #parts = 0;
+  /** Stands for the current key of a space. */
+  #name = '';
   #isWhole = false;
   /** False once an entry has come that is not its next part. */
   #isSound = true;
 
-  add(entry: KeyEntry): void {
-    this.#isSound &&= entry.kind === 'collection' && !this.#isWhole && entry.number === ++this.#parts;
-    if (entry.kind !== 'collection') return;
-    const { type, elements, number, hasMore, expiresAtMs } = entry;
-    if (number === 1) this.#ordered.update(`${type} ${expiresAtMs}`);
-    for (const element of elements) {
-      const text = JSON.stringify(element);
-      if (TYPE_CODECS[type].isOrdered) this.#ordered.update(text);
-      else this.#unordered += BigInt(`0x${createHash('sha256').update(text).digest('hex')}`);
+  add(entry: StoreEntry): void {
+    this.#isSound &&= entry.kind !== 'key' && !this.#isWhole && entry.number === ++this.#parts;
+    if (entry.kind === 'key') return;
+    if (entry.number === 1) this.#ordered.update(`${typeOfPart(entry)} ${entry.expiresAtMs}`);
+    this.#isWhole = !entry.hasMore;
+    if (entry.kind === 'space') for (const inner of entry.entries) this.#addKey(inner);
+    else this.#addElements(entry);
+  }
+
+  /** Both sides of a space that is exported or backed up have its keys in order. */
+  #addKey(entry: KeyEntry): void {
+    if (entry.kind === 'key' || entry.number === 1) {
+      this.#name = JSON.stringify([byteText(entry.key), typeOfEntry(entry), entry.expiresAtMs]);
+      this.#ordered.update(this.#name);
     }
-    this.#isWhole = !hasMore;
-    if (this.#isWhole) this.#ordered.update(streamStateText(entry));
+    if (entry.kind === 'key') this.#ordered.update(`${entry.value.length} `).update(entry.value);
+    else this.#addElements(entry);
+  }
+
+  #addElements(part: CollectionPart): void {
+    for (const element of part.elements) {
+      const text = JSON.stringify(element);
+      if (TYPE_CODECS[part.type].isOrdered) this.#ordered.update(text);
+      else
+        this.#unordered += BigInt(
+          `0x${createHash('sha256')
+            .update(this.#name + text)
+            .digest('hex')}`,
+        );
+    }
+    if (!part.hasMore) this.#ordered.update(streamStateText(part));
   }
 
   equals(other: Digest): boolean {
@@ -50,7 +72,7 @@ function streamStateText({ lastId, entriesAdded, maxDeletedId, groups = [] }: Co
 /** The ids of those `candidates` that the cluster has just as `entries` would store them. */
 export async function findUnchanged(
   candidates: readonly KeyAddress[],
-  entries: AsyncIterable<KeyEntry> | Iterable<KeyEntry>,
+  entries: AsyncIterable<StoreEntry> | Iterable<StoreEntry>,
   options: ReadOptions,
 ): Promise<Set<string>> {
   const digests = new Map(candidates.map((address) => [idOf(address), new Digest()]));

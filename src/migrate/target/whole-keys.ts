@@ -1,5 +1,6 @@
-import { type CollectionPart, type Element, follows } from '../collection-part.js';
-import { bytesOfEntry, type EntryOrRejection, type KeyEntry } from '../entry.js';
+import { byteText } from '@memdb/protocol';
+import { type CollectionPart, type Element, follows, type Part } from '../collection-part.js';
+import { bytesOfEntry, type EntryOrRejection, type KeyEntry, type StoreEntry } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
 import { CollectionError } from './key-commands.js';
 import { readInOrder } from './read-in-order.js';
@@ -8,17 +9,31 @@ import { keyReads, type ReadKey, type ReadOptions } from './read-key.js';
 /** Keys with all their elements in one entry, to compare them or to count their elements. */
 
 /** A key of the cluster: its entry, undefined if it is absent, or why it cannot be read. */
-export type StoredKey = KeyEntry | undefined | CollectionError;
+export type StoredKey = StoreEntry | undefined | CollectionError;
 
 /** The keys of a source that are looked up in the cluster together. */
 const BATCH_KEYS = 1024;
 const BATCH_BYTES: number = 8 * 1024 * 1024;
 
-export function keyEntryOf(line: EntryOrRejection): KeyEntry | undefined {
-  return 'entry' in line && (line.entry.kind === 'key' || line.entry.kind === 'collection') ? line.entry : undefined;
+export function keyEntryOf(line: EntryOrRejection): StoreEntry | undefined {
+  return 'entry' in line && line.entry.kind !== 'library' && line.entry.kind !== 'counter' ? line.entry : undefined;
 }
 
-function joined(parts: readonly CollectionPart[]): CollectionPart {
+/** A whole space has each of its keys once. */
+function joined(parts: readonly Part[]): Part {
+  const [first] = parts;
+  if (first.kind === 'collection') return joinedElements(parts as CollectionPart[]);
+  const entries = new Map<string, KeyEntry>();
+  let inner: CollectionPart[] = [];
+  for (const entry of parts.flatMap((part) => (part.kind === 'space' ? part.entries : []))) {
+    if (entry.kind === 'collection' && inner.push(entry) > 0 && entry.hasMore) continue;
+    entries.set(byteText(entry.key), entry.kind === 'key' ? entry : joinedElements(inner));
+    inner = [];
+  }
+  return { ...first, entries: [...entries.values()], hasMore: false };
+}
+
+function joinedElements(parts: readonly CollectionPart[]): CollectionPart {
   if (parts.length === 1) return parts[0];
   const { expiresAtMs, isRelative } = parts[0];
   const elements: Element[] = parts.flatMap((part) => part.elements);
@@ -26,25 +41,23 @@ function joined(parts: readonly CollectionPart[]): CollectionPart {
   return { ...last, expiresAtMs, ...(isRelative && { isRelative }), elements, number: 1 };
 }
 
-/** Joins the parts of each collection of a source. */
+/** Joins the parts of each collection and space of a source. */
 export async function* withWholeKeys(
   lines: AsyncIterable<EntryOrRejection>,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  let parts: CollectionPart[] = [];
+  let parts: Part[] = [];
   let place = '';
-  const unfinished = (): EntryOrRejection => ({
-    place,
-    address: parts[0],
-    reason: `its part ${parts.length + 1} is missing`,
-  });
+  // The reader of a file says why a space lacks its end.
+  const unfinished = (): EntryOrRejection[] =>
+    parts[0].kind === 'space' ? [] : [{ place, address: parts[0], reason: `its part ${parts.length + 1} is missing` }];
   for await (const line of lines) {
     const entry = keyEntryOf(line);
-    if (parts.length > 0 && !(entry?.kind === 'collection' && follows(entry, parts[parts.length - 1]))) {
-      yield unfinished();
+    if (parts.length > 0 && (entry === undefined || entry.kind === 'key' || !follows(entry, parts[parts.length - 1]))) {
+      yield* unfinished();
       parts = [];
     }
     if (parts.length === 0) place = line.place;
-    if (entry?.kind !== 'collection') yield line;
+    if (entry === undefined || entry.kind === 'key') yield line;
     else if (entry.number !== parts.length + 1)
       yield { place, address: entry, reason: `its part ${entry.number} does not follow part ${entry.number - 1}` };
     else if (parts.push(entry) > 0 && !entry.hasMore) {
@@ -52,7 +65,7 @@ export async function* withWholeKeys(
       parts = [];
     }
   }
-  if (parts.length > 0) yield unfinished();
+  if (parts.length > 0) yield* unfinished();
 }
 
 /** Begins to read keys of the cluster, and yields them in order. */
@@ -60,9 +73,15 @@ export function openKeys(
   options: ReadOptions,
   addresses: AsyncIterable<KeyAddress> | Iterable<KeyAddress>,
 ): AsyncGenerator<readonly [KeyAddress, ReadKey | CollectionError], void, undefined> {
+  return openReads(keyReads(options, addresses));
+}
+
+/** Like `openKeys`, with the function that reads each key. */
+export function openReads(
+  keys: AsyncIterable<readonly [KeyAddress, () => Promise<ReadKey>]>,
+): AsyncGenerator<readonly [KeyAddress, ReadKey | CollectionError], void, undefined> {
   async function* reads(): AsyncGenerator<() => Promise<readonly [KeyAddress, ReadKey | CollectionError]>> {
-    for await (const [address, read] of keyReads(options, addresses))
-      yield async () => [address, await read().catch(returnIfOfKey)];
+    for await (const [address, read] of keys) yield async () => [address, await read().catch(returnIfOfKey)];
   }
   return readInOrder(reads(), ([, found]) => (found instanceof CollectionError ? undefined : found));
 }
@@ -77,8 +96,8 @@ export async function* readWholeKeys(
   }
 }
 
-async function readRest(rest: AsyncIterable<CollectionPart>): Promise<CollectionPart | undefined> {
-  const parts: CollectionPart[] = [];
+async function readRest(rest: AsyncIterable<Part>): Promise<Part | undefined> {
+  const parts: Part[] = [];
   for await (const part of rest) parts.push(part);
   return parts.length === 0 ? undefined : joined(parts);
 }
@@ -93,7 +112,7 @@ export async function* besideStored(
   options: ReadOptions,
   lines: AsyncIterable<EntryOrRejection>,
 ): AsyncGenerator<readonly [EntryOrRejection, StoredKey], void, undefined> {
-  let batch: (readonly [EntryOrRejection, KeyEntry])[] = [];
+  let batch: (readonly [EntryOrRejection, StoreEntry])[] = [];
   let bytes = 0;
   async function* lookUp(): AsyncGenerator<readonly [EntryOrRejection, StoredKey], void, undefined> {
     let at = 0;

@@ -1,9 +1,11 @@
-import { EXPIRES_AT_MS_MAX, lifetimeUntil } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, lifetimeUntil, SpaceCommand } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import type { CollectionHead, CollectionPart, Element, PartType } from '../collection-part.js';
 import type { KeyEntry } from '../entry.js';
-import type { KeyCommand } from './key-commands.js';
+import type { Words } from '../replies.js';
+import type { SpacePart } from '../space-part.js';
+import { type KeyCommand, withKey } from './key-commands.js';
 
 /** The Redis commands that rebuild a key. */
 
@@ -53,4 +55,34 @@ export function replaceCommands(entry: KeyEntry, nowMs: number): readonly KeyCom
   if (entry.kind === 'key')
     return [['set', entry.value, ...expiry.flatMap(([name, ms]) => [name === 'pexpire' ? 'px' : 'pxat', ms])]];
   return [['del'], ...addCommands(entry.type, entry.elements), ...lastIdCommands(entry), ...expiry];
+}
+
+/** The commands that write a key of a space, or a part of one. The last part sets the expiry. */
+export function innerCommands(entry: KeyEntry, nowMs: number): Words[] {
+  if (entry.kind === 'key') return withKey(entry.key, replaceCommands(entry, nowMs));
+  const { key, type, elements, number, hasMore, groups = [] } = entry;
+  return withKey(key, [
+    ...(number === 1 ? [['del'] as const] : []),
+    ...addCommands(type, elements),
+    ...(hasMore ? [] : [...lastIdCommands(entry), ...groups.flatMap((group) => [...groupCommands(group)])]),
+    ...(hasMore ? [] : expiryCommands(entry, nowMs)),
+  ]);
+}
+
+/** A commit takes no stream, and no expiry of a field. */
+function fitsCommit(entry: KeyEntry): boolean {
+  return entry.kind === 'key' || (entry.type !== 'stream' && entry.elements.every(({ length }) => length <= 2));
+}
+
+/**
+ * The command that replaces a space, and that is taken back as a whole if a write fails. Undefined if the space must be staged.
+ */
+export function spaceCommit(space: SpacePart, nowMs: number): Words | undefined {
+  if (space.hasMore || !space.entries.every(fitsCommit)) return undefined;
+  const writes: Words[] = [
+    [SpaceCommand.drop],
+    ...space.entries.flatMap((entry) => innerCommands(entry, nowMs)),
+    ...expiryCommands(space, nowMs).map(([name, ms]) => [SpaceCommand.expire, name === 'pexpire' ? 'px' : 'pxat', ms]),
+  ];
+  return ['memdb.commit', ...writes.flatMap((words) => [words.length, ...words])];
 }

@@ -13,6 +13,14 @@ export const COPY_MUTANTS: readonly Mutant[] = [
     replace: 'from: 0n',
   },
   {
+    name: 'large-space-is-not-staged',
+    why: 'The first part of a large space appears as if it were all of it.',
+    workload: 'copies',
+    file: `${TARGET}/write-commands.js`,
+    find: 'space.hasMore || ',
+    replace: '',
+  },
+  {
     name: 'import-keeps-low-tokens',
     why: "An import does not pass the stamps of its file's cluster.",
     workload: 'copies',

@@ -45,6 +45,7 @@ function show(line: EntryOrRejection): string {
   if (entry.kind === 'library') return `library ${entry.code}`;
   if (entry.kind === 'counter') return `counter ${Buffer.from(entry.name)}=${entry.value}`;
   const expiry = entry.expiresAtMs === undefined ? '' : ` ${(entry.expiresAtMs - NOW_MS) / 1000}s`;
+  if (entry.kind === 'space') return `space ${Buffer.from(entry.key)} of ${entry.entries.length}${expiry}`;
   if (entry.kind === 'collection')
     return `${entry.type} ${Buffer.from(entry.key)}=${entry.elements.join(' ')}${expiry}`;
   return `${Buffer.from(entry.key)}=${Buffer.from(entry.value)}${expiry}`;

@@ -85,7 +85,7 @@ test('arbitrary data survives an export and import unchanged, in every format', 
     const read: string[] = [];
     const options = { path: 'file', encoding: undefined, nowMs: Date.now };
     for await (const line of readFile(Readable.from([Buffer.from(file)]), options)) {
-      read.push(`${JSON.stringify('entry' in line ? entryToJson(line.entry) : line)}\n`);
+      read.push(`${JSON.stringify('entry' in line && line.entry.kind !== 'space' ? entryToJson(line.entry) : line)}\n`);
     }
     // CSV does not tell the kinds of adds.
     const expected = file.startsWith('{') ? lines : lines.map(({ serial: _, plain: __, ...rest }) => rest);

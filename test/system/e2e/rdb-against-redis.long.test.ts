@@ -97,7 +97,8 @@ withTwo(
     const running = (): AsyncIterable<EntryOrRejection> => sourceAt(`redis://127.0.0.1:${port}`, { selection });
     async function* json(): AsyncGenerator<Uint8Array> {
       for await (const line of running())
-        if ('entry' in line) yield Buffer.from(`${JSON.stringify(entryToJson(line.entry))}\n`);
+        if ('entry' in line && line.entry.kind !== 'space')
+          yield Buffer.from(`${JSON.stringify(entryToJson(line.entry))}\n`);
     }
     const file = { encoding: undefined, nowMs: Date.now };
     const sources = [
@@ -138,6 +139,7 @@ withTwo(
           merges: false,
           ...RDB_READERS[server],
         },
+        onSpace: () => t.fail('Redis has no spaces'),
         write: async (bytes) => void pieces.push(bytes),
         onIncomplete: (subject) => incomplete.push(typeof subject === 'string' ? subject : textOf(subject.key)),
       });

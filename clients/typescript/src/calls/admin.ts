@@ -4,6 +4,7 @@ import {
   type DatabasePagesRequest,
   databaseKeyPrefix,
   decodeTopology,
+  decodeValuePage,
   type ErasureReport,
   type ErasureStep,
   encodeDatabasePagesRequest,
@@ -21,21 +22,30 @@ import {
   Opcode,
   ownCopy,
   type ReportedConnection,
+  type ScanPlace,
   type SlowRequestsReport,
   type UsagePage,
   type UsageRequest,
+  type ValuePage,
   type WireRequest,
   type WireTopology,
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
 import { editLine } from '../locks/edit-line.js';
-import type { KillOptions, OperationOptions } from '../options.js';
-import { nodeRequest, type PreparedRequest, readNothing, type Target } from '../request/prepared-request.js';
+import type { KeysOptions, KillOptions, OperationOptions } from '../options.js';
+import {
+  nodeRequest,
+  type PreparedRequest,
+  readNothing,
+  scanRequest,
+  type Target,
+} from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
 import { bytesOf, readText } from '../request/text.js';
-import { checkedOptions } from './arguments.js';
+import { checkedOptions, prefixOf } from './arguments.js';
 import { checkOptions } from './call-options.js';
 import type { Calls } from './calls.js';
+import { SCAN_START } from './key-scan.js';
 
 /**
  * A request to add or remove a node, to change its weight or a setting, or to pause, resume or abort a reconfiguration.
@@ -143,9 +153,21 @@ export class Admin {
     return this.#send(nodeRequest(node, Opcode.compact, Uint8Array.of(step), readJson<ErasureReport>), options);
   }
 
-  /** Reads the root or the pages of an atomic database from a replica, as an export does. It needs no admin key. */
+  /** Like `keysPage`, with the values that the node has at hand, as an export reads them. It needs no admin key, and format 9. */
+  async valuePage(place?: ScanPlace, { prefix, ...options }: KeysOptions = {}): Promise<ValuePage> {
+    const keyPrefix = this.#calls.prefix;
+    const stored = keyPrefix.ofListing(prefixOf({ prefix }));
+    const request = { ...scanRequest(Opcode.valueScan, place ?? SCAN_START, stored), read: decodeValuePage };
+    const page = await this.#send(request, options);
+    return keyPrefix.text === ''
+      ? page
+      : { ...page, keys: page.keys.map((one) => ({ ...one, key: keyPrefix.shown(one.key) })) };
+  }
+
+  /** Reads the root or the pages of an atomic database or a space from a replica, as an export does. It needs no admin key. */
   async databasePages(node: number, request: DatabasePagesRequest, options?: OperationOptions): Promise<Uint8Array> {
-    const body = encodeDatabasePagesRequest(request);
+    const space = request.space && bytesOf(this.#calls.prefix.stored(request.space));
+    const body = encodeDatabasePagesRequest({ ...request, space });
     return this.#send(
       nodeRequest(node, Opcode.databasePages, body, (bytes, _, start, end) => ownCopy(bytes, start, end)),
       options,

@@ -1,23 +1,30 @@
 import {
+  ABOVE_ALL_NAMES,
   byteText,
   type CollectionTypeName,
   databaseOfBytes,
+  decodeRangePage,
   ELEMENTS_TYPES,
   elementsOfItems,
+  encodeRangeRequest,
   isAtomicDatabase,
+  RANGE_COMMAND,
   type RespValue,
+  SpaceCommand,
   TYPE_DESCRIPTORS,
   textBytes,
+  viewOf,
 } from '@memdb/protocol';
+import { checkedReply } from '../collections/replies.js';
 import type { Key, OperationOptions } from '../options.js';
-import { bytesOf, textOf } from '../request/text.js';
+import { bytesOf, isBytes, textOf } from '../request/text.js';
 import type { CommandRelay } from './send-commands.js';
 import { sendCommands } from './send-commands.js';
 
 /**
  * An element of a collection. That of a hash has a `field`, and that of a sorted set a `score`. An entry of a stream has
  * its id as `field`, and its fields and values, with spaces between them, as `value`. The elements of an atomic database
- * are the names of its keys.
+ * or a space are the names of its keys.
  */
 export interface PreviewedElement {
   readonly field?: Uint8Array;
@@ -62,6 +69,7 @@ export async function previewCollection(
     (command) => command.split(' ').map((word) => (word === 'KEY' ? key : word)),
   );
   const [typeReply, expiry, ...replies] = await sendCommands(client, key, commands, false, options);
+  if ((typeReply as { readonly status?: string }).status === 'space') return previewSpace(client, key, options);
   for (const [index, type] of types.entries()) {
     const [size, first = null] = replies.slice(2 * index);
     const isNamed = (typeReply as { readonly status?: string }).status === type;
@@ -76,6 +84,41 @@ export async function previewCollection(
     };
   }
   return undefined;
+}
+
+async function previewSpace(
+  client: CommandRelay,
+  key: Key,
+  options: OperationOptions | undefined,
+): Promise<CollectionPreview | undefined> {
+  const range = {
+    from: '',
+    to: ABOVE_ALL_NAMES,
+    database: 0,
+    prefix: '',
+    position: '',
+    delimiter: '',
+    limit: ELEMENTS_MAX,
+  };
+  const commands = [
+    [SpaceCommand.size],
+    [RANGE_COMMAND, encodeRangeRequest({ ...range, isReverse: false, wantsValues: false })],
+  ];
+  const [facts, page] = (await sendCommands(client, key, commands, false, { ...options, space: true })).map(
+    checkedReply,
+  );
+  const [size = 0, , expiresAtMs = 0] = (facts as RespValue[]).map(Number);
+  if (size === 0 || !isBytes(page)) return undefined;
+  const elements = decodeRangePage(page, viewOf(page), 0, page.length).rows.map(({ name }) => ({
+    value: name.slice(),
+  }));
+  return {
+    type: 'space',
+    size,
+    elements,
+    expiresAt: expiresAtMs > 0 ? new Date(expiresAtMs) : undefined,
+    readMore: 'KEYS *',
+  };
 }
 
 /** The elements in the reply to HSCAN, SSCAN, ZRANGE with scores, LRANGE, XRANGE or SCAN. */

@@ -5,21 +5,35 @@ import { sendCommands } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
 
-/** A key of a Redis database. Database 0 has the keys of MemDB's own clients. */
-export interface KeyPlace {
+/** A Redis database, or a space. Database 0 has the keys of MemDB's own clients, and the spaces. */
+export interface KeyHolder {
   readonly database: number;
+  readonly space?: Uint8Array | undefined;
+}
+
+export interface KeyPlace extends KeyHolder {
   readonly name: Uint8Array;
 }
 
-/** The key under which the cluster stores it: with the prefix of its database, or the root key of an atomic one. */
-export function storedKeyOf({ database, name }: KeyPlace): Uint8Array {
-  if (database === 0) return name;
+/** A number stands for that database. */
+export function holderOf(holder: KeyHolder | number): KeyHolder {
+  return typeof holder === 'number' ? { database: holder } : { database: holder.database, space: holder.space };
+}
+
+/** Whether all its keys are stored under one key, so that one request reaches any of them. */
+export function isAtomic({ database, space }: KeyHolder): boolean {
+  return space !== undefined || isAtomicDatabase(database);
+}
+
+/** The key under which the cluster stores it: with the prefix of its database, or that of its atomic database or space. */
+export function storedKeyOf({ database, space, name }: KeyPlace): Uint8Array {
+  if (database === 0) return space ?? name;
   return isAtomicDatabase(database) ? databaseKeyPrefix(database) : Buffer.concat([databaseKeyPrefix(database), name]);
 }
 
 /**
- * Runs Redis commands in one step on a key or, in an atomic database, on any of its keys. Returns a `MemDbError` in the
- * place of an error reply. Outside an atomic database this makes the key serial.
+ * Runs Redis commands in one step on a key or, in an atomic database or a space, on any of its keys. Returns a `MemDbError` in the
+ * place of an error reply. Elsewhere this makes the key serial.
  */
 export async function tryOnKey(
   client: Client,
@@ -28,7 +42,8 @@ export async function tryOnKey(
   isWrite: boolean,
   options?: OperationOptions,
 ): Promise<(RespValue | MemDbError)[]> {
-  const replies = await sendCommands(client, storedKeyOf(place), commands, isWrite, options);
+  const all = place.space === undefined ? options : { ...options, space: true };
+  const replies = await sendCommands(client, storedKeyOf(place), commands, isWrite, all);
   return replies.map((reply) =>
     reply !== null && typeof reply === 'object' && 'error' in reply ? errorOf(reply.error) : reply,
   );

@@ -11,7 +11,7 @@ export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey
 export type { MissingNode } from './ask-nodes.js';
 export { askForErasure, beginCompaction, finishCompaction, type NodeErasure } from './compaction.js';
 export { type ClusterConnections, clusterConnections, type OpenConnection } from './connections.js';
-export { CommandError, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
+export { CommandError, isAtomic, type KeyHolder, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 export { type EditedElement, type ElementEdit, type ElementPage, editElement, readElements } from './elements.js';
 export { inParallel } from './in-parallel.js';
 export { describeKeys, type KeyFacts } from './key-facts.js';

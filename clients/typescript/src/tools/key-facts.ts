@@ -1,17 +1,27 @@
-import { ELEMENTS_TYPES, isAtomicDatabase, MemDbError, type RespValue, TYPE_DESCRIPTORS } from '@memdb/protocol';
+import { ELEMENTS_TYPES, MemDbError, type RespValue, SpaceCommand, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import type { Command } from '../calls/send-commands.js';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
-import { type KeyPlace, orThrow, statusOf, storedKeyOf, tryOnKey } from './database-commands.js';
+import {
+  holderOf,
+  isAtomic,
+  type KeyHolder,
+  type KeyPlace,
+  orThrow,
+  runOnKey,
+  statusOf,
+  storedKeyOf,
+  tryOnKey,
+} from './database-commands.js';
 import { inParallel } from './in-parallel.js';
 import { type ShownKey, shownKeyOf } from './shown-key.js';
 
 export type KeyFacts = ShownKey & {
   /** As Redis's TYPE spells it. */
   readonly type: string;
-  /** The length of a string, or the `MEMORY USAGE` of a collection. */
+  /** The length of a string, the `MEMORY USAGE` of a collection, or the size of a space. */
   readonly bytes: number;
-  /** The number of a collection's elements. */
+  /** The number of a collection's elements, or of a space's keys. */
   readonly elements?: number;
   readonly expiresAt: string | null;
 };
@@ -26,15 +36,16 @@ const TYPES = ['string', ...ELEMENTS_TYPES];
 /** Reads the type, size and expiry of keys. Those that are absent by now are left out. */
 export async function describeKeys(
   client: Client,
-  database: number,
+  where: KeyHolder | number,
   names: readonly Uint8Array[],
   options?: OperationOptions,
 ): Promise<KeyFacts[]> {
-  if (!isAtomicDatabase(database))
-    return (await inParallel(names, READS_IN_FLIGHT, (name) => readFacts(client, { database, name }, options))).flat();
+  const holder = holderOf(where);
+  if (!isAtomic(holder))
+    return (await inParallel(names, READS_IN_FLIGHT, (name) => readFacts(client, { ...holder, name }, options))).flat();
   const facts: KeyFacts[] = [];
   for (let at = 0; at < names.length; at += ATOMIC_KEYS_PER_REQUEST)
-    facts.push(...(await queryFacts(client, database, names.slice(at, at + ATOMIC_KEYS_PER_REQUEST), options)));
+    facts.push(...(await queryFacts(client, holder, names.slice(at, at + ATOMIC_KEYS_PER_REQUEST), options)));
   return facts;
 }
 
@@ -48,13 +59,13 @@ async function readFacts(client: Client, place: KeyPlace, options?: OperationOpt
     return [{ ...shownKeyOf(database, name), type: 'string', bytes: bytes.length, expiresAt: expiry }];
   } catch (error) {
     if (!(error instanceof MemDbError) || error.code !== 'wrong-type') throw error;
-    return queryFacts(client, database, [name], options);
+    return queryFacts(client, place, [name], options);
   }
 }
 
 async function queryFacts(
   client: Client,
-  database: number,
+  holder: KeyHolder,
   names: readonly Uint8Array[],
   options?: OperationOptions,
 ): Promise<KeyFacts[]> {
@@ -64,9 +75,18 @@ async function queryFacts(
     ['memory', 'usage', name],
     ...LENGTH_COMMANDS.map((command) => [command, name]),
   ]);
-  const replies = await tryOnKey(client, { database, name: names[0] as Uint8Array }, commands, false, options);
+  const [{ database }, first] = [holder, names[0] as Uint8Array];
+  const replies = await tryOnKey(client, { ...holder, name: first }, commands, false, options);
+  if (statusOf(replies[0]) === 'space') return factsOfSpace(client, first, options);
   const each = commands.length / names.length;
   return names.flatMap((name, at) => factsOf({ database, name }, replies.slice(at * each, (at + 1) * each)));
+}
+
+async function factsOfSpace(client: Client, name: Uint8Array, options?: OperationOptions): Promise<KeyFacts[]> {
+  const [reply] = await runOnKey(client, { database: 0, space: name, name }, [[SpaceCommand.size]], false, options);
+  const [elements = 0, bytes = 0, expiresAtMs = 0] = (reply as RespValue[]).map(Number);
+  const expiresAt = expiresAtMs > 0 ? new Date(expiresAtMs).toISOString() : null;
+  return elements === 0 ? [] : [{ ...shownKeyOf(0, name), type: 'space', bytes, elements, expiresAt }];
 }
 
 function factsOf({ database, name }: KeyPlace, replies: readonly (RespValue | MemDbError)[]): KeyFacts[] {

@@ -1,6 +1,7 @@
 import { Buffer } from 'node:buffer';
 import {
   byteText,
+  capabilitiesOf,
   databaseAt,
   databaseKeyPrefix,
   isAtomicDatabase,
@@ -13,13 +14,13 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import type { Client } from '../client.js';
-import type { OperationOptions } from '../options.js';
-import { type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
+import type { Space } from '../databases/space.js';
+import type { OperationOptions, WriteOptions } from '../options.js';
+import { holderOf, isAtomic, type KeyHolder, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 import { inParallel } from './in-parallel.js';
 
-/** The keys of a Redis database that begin with a prefix. */
-export interface KeyRange {
-  readonly database: number;
+/** The keys of a Redis database or a space that begin with a prefix. */
+export interface KeyRange extends KeyHolder {
   readonly prefix: Uint8Array;
 }
 
@@ -48,33 +49,56 @@ export function readKeyPage(
   cursor: string | undefined,
   options: PageOptions = {},
 ): Promise<KeyPage> {
+  if (range.space !== undefined) return readSpacePage(client.space(range.space), range.prefix, cursor, options);
   return (isAtomicDatabase(range.database) ? readAtomicPage : readStoredPage)(client, range, cursor, options);
 }
 
-/** Deletes a key, whatever its type. It fails with `wrong-type` for a held lock. */
+/** Deletes a key, whatever its type. It fails with `wrong-type` for a held lock, and for a space. */
 export async function deleteKey(client: Client, place: KeyPlace, options?: OperationOptions): Promise<void> {
-  if (isAtomicDatabase(place.database)) await deleteKeys(client, place.database, [place.name], options);
+  if (isAtomic(place)) await deleteKeys(client, place, [place.name], options);
   else await client.delete(storedKeyOf(place), options);
 }
 
-/** Deletes the keys of a page except held locks, and returns how many. After an error, some of them may be deleted. */
+/** Deletes the keys of a page except held locks, as `deleteRange` does, so also spaces. Returns how many. After an error, some may be deleted. */
 export async function deleteKeys(
   client: Client,
-  database: number,
+  where: KeyHolder | number,
   names: readonly Uint8Array[],
   options?: OperationOptions,
 ): Promise<number> {
-  let locks = 0;
-  const skipLock = (error: MemDbError): void => {
-    if (error.code !== 'wrong-type') throw error;
-    locks++;
-  };
-  if (!isAtomicDatabase(database))
-    await inParallel(names, DELETIONS_IN_FLIGHT, (name) =>
-      deleteKey(client, { database, name }, options).catch(skipLock),
+  const holder = holderOf(where);
+  const isDone = (work: Promise<unknown>): Promise<boolean> =>
+    work.then(
+      () => true,
+      (error: MemDbError) => (error.code === 'wrong-type' ? false : Promise.reject(error)),
     );
-  else if (names.length > 0) await runOnKey(client, { database, name: NO_NAME }, [['del', ...names]], true, options);
+  const mayHaveSpaces = holder.database === 0 && capabilitiesOf(client.topology?.format ?? 0).spaces;
+  const { consistency: _, ...ofDrop }: WriteOptions = options ?? {};
+  let locks = 0;
+  if (!isAtomic(holder))
+    await inParallel(names, DELETIONS_IN_FLIGHT, async (name) => {
+      if (await isDone(deleteKey(client, { ...holder, name }, options))) return;
+      if (!(mayHaveSpaces && (await isDone(client.space(name).drop(ofDrop))))) locks++;
+    });
+  else if (names.length > 0) await runOnKey(client, { ...holder, name: NO_NAME }, [['del', ...names]], true, options);
   return names.length - locks;
+}
+
+async function readSpacePage(
+  space: Space,
+  prefix: Uint8Array,
+  cursor: string | undefined,
+  { limit = ATOMIC_KEYS_PER_PAGE, ...options }: PageOptions,
+): Promise<KeyPage> {
+  const range = space.rangeBytes({
+    ...options,
+    prefix,
+    cursor,
+    values: false,
+    limit: Math.min(limit, ATOMIC_KEYS_PER_PAGE),
+  });
+  const page = await range.nextPage();
+  return { names: page?.rows.map(({ key }) => key) ?? [], cursor: range.cursor };
 }
 
 async function readStoredPage(

@@ -13,8 +13,10 @@ import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../..
 import { checkedText, JSON_LIMITS } from '../../requests/json-text.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
 import type { Api, DataRequest } from '../environment.js';
-import { jsonBody, noQuery, responses, route } from '../route-parts.js';
+import { jsonBody, noQuery, responses, route, validate } from '../route-parts.js';
 import { limitJson } from './bodies.js';
+import { spaceQuery } from './data-schemas.js';
+import { callerOf } from './keys-caller.js';
 import { ReplyBudget } from './reply-budget.js';
 
 const commandSchema = z
@@ -49,7 +51,7 @@ interface CommandRoute {
   readonly summary: string;
 }
 
-/** Each route exists twice: for database 0, and after the number of a database, as in `/16/pipeline`. */
+/** Each route exists twice: for database 0 or a space, and after the number of a database, as in `/16/pipeline`. */
 function inEachDatabase({ path, operationId, summary }: CommandRoute) {
   const numbered = {
     path: `/{database{[0-9]+}}${path === '/' ? '' : path}`,
@@ -57,7 +59,7 @@ function inEachDatabase({ path, operationId, summary }: CommandRoute) {
     summary: `${summary}, in a numbered database`,
   };
   return [
-    { place: { method: 'post', path, operationId, summary }, parameters: { query: noQuery } },
+    { place: { method: 'post', path, operationId, summary }, parameters: { query: spaceQuery } },
     { place: { method: 'post', ...numbered }, parameters: { query: noQuery, params: databaseSchema } },
   ] as const;
 }
@@ -92,12 +94,12 @@ export function registerCommands(api: Api, context: DataContext): void {
   const runnersOfClients = new WeakMap<Client, CommandRunner[]>();
   const commands = async (request: DataRequest): Promise<CommandRunner> => {
     const database = Number(request.req.param('database') ?? 0);
-    const principal = request.get('principal');
+    const { principal, space } = callerOf(request, validate(spaceQuery, request.req.query()));
     const db = await getDataClient(context, principal);
     const runners = runnersOfClients.get(db) ?? [];
     runnersOfClients.set(db, runners);
     runners[database] ??= context.options.commands(db, keyCount, database, principal.clientKeyId);
-    return runners[database];
+    return space === undefined ? runners[database] : runners[database].inSpace(space);
   };
   /** Reserves memory if a request has very many command arguments, and returns the memory budget for its replies. */
   const reserveReplyBudget = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {

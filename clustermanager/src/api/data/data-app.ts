@@ -14,6 +14,7 @@ import { registerKv } from './kv.js';
 import { registerQuorumGet } from './quorum-get.js';
 import { registerRange } from './range.js';
 import { registerShorthandRoutes } from './shorthand.js';
+import { registerSpaces } from './spaces.js';
 import { rejectConditionalHeaders } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
@@ -34,6 +35,7 @@ export function addDataRoutes(
   registerKeyList(data, context);
   registerRange(data, context);
   registerBatch(data, context);
+  registerSpaces(data, context);
   registerShorthandRoutes(data, context);
   const commands = newApi();
   registerCommands(commands, context);

@@ -45,8 +45,20 @@ const consistency = z
   .optional()
   .describe('replicas that answer first, or serial: linearizable; quorum when absent');
 
-export const readQuery = strictObjectSchema({ ...keyQuery.shape, consistency });
-export const writeQuery = strictObjectSchema({ ...keyQuery.shape, consistency, ...expiry });
+/** A script with an unset variable must not reach the main store, so the name is not empty. */
+export const spaceQuery = strictObjectSchema({
+  ...keyQuery.shape,
+  space: z
+    .string()
+    .min(1, 'it is the name of a space, and not empty')
+    .max(16_384)
+    .optional()
+    .describe('the space that has the keys, as encoding says; the main store when absent'),
+});
+
+export const readQuery = strictObjectSchema({ ...spaceQuery.shape, consistency });
+export const writeQuery = strictObjectSchema({ ...spaceQuery.shape, consistency, ...expiry });
+export const expirySchema = strictObjectSchema(expiry);
 
 export const readHeaders = z.object({
   'if-match': z.string().optional().describe('ETags: 412 unless one is that of the value'),
@@ -59,6 +71,7 @@ export const writeHeaders = z.object({
 });
 
 export const listQuery = strictObjectSchema({
+  ...spaceQuery.shape,
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
   cursor: z.string().max(8192).optional().describe('of the page before; absent or empty for the first'),
 });
@@ -79,7 +92,8 @@ export const rangeQuery = strictObjectSchema({
   start: bound.describe('the lowest key, as a whole, also with reverse'),
   end: bound.describe('only keys below this one'),
   delimiter: bound.describe('keys that have this behind the prefix come as one folder'),
-  encoding: keyQuery.shape.encoding.describe('of those four; utf8 when absent'),
+  space: spaceQuery.shape.space,
+  encoding: keyQuery.shape.encoding.describe('of those five; utf8 when absent'),
   reverse: flag.describe('true begins with the highest key'),
   values: flag.describe('false leaves the values out'),
   limit: z
@@ -98,7 +112,7 @@ export const rangeSchema = z
         keyBase64: z.string().optional().describe('where it is no text'),
         value: z.string().optional(),
         valueBase64: z.string().optional().describe('where it is no text'),
-        collection: z.string().optional().describe('hash, set, zset, list or stream, which have no value'),
+        collection: z.string().optional().describe('hash, set, zset, list, stream or space, which have no value'),
         isFolder: z.boolean().optional().describe('the row stands for all keys that begin with its key'),
       }),
     ),

@@ -2,8 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import type { DataContext } from '../../data/data-context.js';
 import { listKeys } from '../../data/list-keys.js';
 import type { Api } from '../environment.js';
+import { keyOf } from '../key-parameter.js';
 import { responses, route } from '../route-parts.js';
 import { listQuery, listSchema } from './data-schemas.js';
+import { callerOf } from './keys-caller.js';
 import { NO_STORE_HEADERS } from './values.js';
 
 const listKeysRoute = route({
@@ -17,14 +19,25 @@ const listKeysRoute = route({
 
 export function registerKeyList(api: Api, context: DataContext): void {
   api.openapi(listKeysRoute, async (request) => {
-    const { prefix = '', cursor = '' } = request.req.valid('query');
-    const page = await listKeys(context, request.get('principal'), prefix, cursor);
-    const keys: string[] = [];
-    const keysBase64url: string[] = [];
-    for (const key of page.keys) {
-      if (isUtf8(key)) keys.push(Buffer.from(key).toString());
-      else keysBase64url.push(Buffer.from(key).toString('base64url'));
-    }
+    const query = request.req.valid('query');
+    const caller = { ...callerOf(request, query), exchange: request.env?.outgoing };
+    const page = await listKeys(
+      context,
+      caller,
+      query.prefix ? keyOf({ key: query.prefix }, query) : '',
+      query.cursor ?? '',
+    );
+    const [keys, keysBase64url] = textsAndOthers(page.keys);
     return request.json({ keys, keysBase64url, cursor: page.cursor ?? null }, 200, NO_STORE_HEADERS);
   });
+}
+
+/** The names that are text, and the others in base64url. */
+export function textsAndOthers(names: readonly Uint8Array[]): [string[], string[]] {
+  const [texts, others]: [string[], string[]] = [[], []];
+  for (const name of names) {
+    if (isUtf8(name)) texts.push(Buffer.from(name).toString());
+    else others.push(Buffer.from(name).toString('base64url'));
+  }
+  return [texts, others];
 }

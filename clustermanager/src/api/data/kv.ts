@@ -1,5 +1,6 @@
 import type { z } from '@hono/zod-openapi';
-import { type DataContext, getDataClient } from '../../data/data-context.js';
+import type { DataContext } from '../../data/data-context.js';
+import { getDataKeys } from '../../data/data-keys.js';
 import { changeExpiryOf, lifetimeOf } from '../../requests/expiry.js';
 import { badRequest, throwTruncatedBody } from '../../requests/problem.js';
 import { keyParameter } from '../../requests/schemas.js';
@@ -8,6 +9,7 @@ import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, rawBody, rawResponse, route, validate } from '../route-parts.js';
 import { limitValue } from './bodies.js';
 import { parseExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
+import { callerOf } from './keys-caller.js';
 import { deleteKey, noContent, respondWithValue } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
@@ -53,17 +55,17 @@ export function registerKv(api: Api, context: DataContext): void {
   const paths = [path, shorthandGetRoute.getRoutingPath()];
 
   api.on('GET', paths, (request) => {
-    const { key, consistency = 'quorum' } = parseKeyAndQuery(readQuery, request);
-    return respondWithValue(request, context, key, { consistency });
+    const { key, caller, consistency = 'quorum' } = parseKeyAndQuery(readQuery, request);
+    return respondWithValue(request, context, key, { consistency }, caller);
   });
 
   api.put(path, limitValue(context), async (request) => {
     const query = parseKeyAndQuery(writeQuery, request);
-    const { key, consistency } = query;
+    const { key, caller, consistency } = query;
     const lifetime = lifetimeOf(parseExpiry(query), context.world);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     const value = new Uint8Array(await request.req.arrayBuffer().catch(throwTruncatedBody));
-    const db = await getDataClient(context, request.get('principal'));
+    const db = await getDataKeys(context, caller);
     if (condition === undefined) {
       await db.set(key, value, { consistency: consistency ?? 'quorum', ...lifetime });
       return noContent();
@@ -76,14 +78,14 @@ export function registerKv(api: Api, context: DataContext): void {
   });
 
   api.on('DELETE', paths, async (request) => {
-    const { key, consistency } = parseKeyAndQuery(readQuery, request);
+    const { key, caller, consistency } = parseKeyAndQuery(readQuery, request);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     if (condition === undefined) {
-      await deleteKey(context, request.get('principal'), key, { consistency: consistency ?? 'quorum' });
+      await deleteKey(context, caller, key, { consistency: consistency ?? 'quorum' });
       return noContent();
     }
     requireSerialConsistency(consistency);
-    const { applied } = await (await getDataClient(context, request.get('principal'))).change(key, {
+    const { applied } = await (await getDataKeys(context, caller)).change(key, {
       if: condition,
       then: 'delete',
     });
@@ -96,9 +98,10 @@ export function registerKv(api: Api, context: DataContext): void {
  * Validates the key and the query of a request. Other routes leave this to the framework's middleware, which would
  * cost a sixth of the time of a short request.
  */
-function parseKeyAndQuery<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>, { req }: DataRequest) {
+function parseKeyAndQuery<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>, request: DataRequest) {
+  const { req } = request;
   const query = validate(schema, req.query());
-  return { ...query, key: keyOf(validate(keyParameter, req.param()), query) };
+  return { ...query, key: keyOf(validate(keyParameter, req.param()), query), caller: callerOf(request, query) };
 }
 
 function requireSerialConsistency(consistency: string | undefined): void {

@@ -5,6 +5,7 @@ import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { responses, route } from '../route-parts.js';
 import { rangeQuery, rangeSchema } from './data-schemas.js';
+import { callerOf } from './keys-caller.js';
 import { NO_STORE_HEADERS } from './values.js';
 
 const rangeRoute = route({
@@ -24,7 +25,7 @@ export function registerRange(api: Api, context: DataContext): void {
     );
     const page = await readRange(
       context,
-      { principal: request.get('principal'), exchange: request.env?.outgoing },
+      { ...callerOf(request, query), exchange: request.env?.outgoing },
       {
         prefix,
         start,

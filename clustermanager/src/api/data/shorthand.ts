@@ -70,7 +70,7 @@ export function registerShorthandRoutes(api: Api, context: DataContext): void {
     api.openapi(route({ ...deleteRouteBase, method, operationId, middleware: limit }), async (request) => {
       await deleteKey(
         context,
-        request.get('principal'),
+        { principal: request.get('principal') },
         requireKey(request.req.valid('query').key, request.req.valid('json').key),
         {},
       );

@@ -1,6 +1,6 @@
 import type { ReadOptions, Version } from '@memdb/client';
-import type { Principal } from '../../auth/tokens.js';
-import { type DataContext, getDataClient } from '../../data/data-context.js';
+import type { DataContext } from '../../data/data-context.js';
+import { getDataKeys, type KeysCaller } from '../../data/data-keys.js';
 import { ApiError } from '../../requests/problem.js';
 import type { DataRequest } from '../environment.js';
 import { conditionFailed, etagListMatches, etagOf } from './versions.js';
@@ -14,10 +14,9 @@ export async function respondWithValue(
   context: DataContext,
   key: Uint8Array | string,
   options: ReadOptions,
+  caller: KeysCaller = { principal: request.get('principal') },
 ): Promise<Response> {
-  const { bytes, stamp, expiresAt }: Version = await (
-    await getDataClient(context, request.get('principal'))
-  ).getVersion(key, options);
+  const { bytes, stamp, expiresAt }: Version = await (await getDataKeys(context, caller)).getVersion(key, options);
   if (bytes === undefined) throw noSuchKey();
   const ifMatch = request.req.header('If-Match');
   if (ifMatch !== undefined && !etagListMatches(ifMatch, etagOf(stamp))) throw conditionFailed();
@@ -34,11 +33,11 @@ export async function respondWithValue(
 /** Deletes a key. Throws a 404 if it had no value, but deletes it anyway, since another replica may hold one. */
 export async function deleteKey(
   context: DataContext,
-  principal: Principal,
+  caller: KeysCaller,
   key: Uint8Array | string,
   options: ReadOptions,
 ): Promise<void> {
-  const db = await getDataClient(context, principal);
+  const db = await getDataKeys(context, caller);
   const had = await db.contains(key, options);
   await db.delete(key, options);
   if (!had) throw noSuchKey();

@@ -3,23 +3,25 @@ import { type CollectionEvent, jsonOfEvent, type WatchEvent } from '@memdb/clien
 import { HOLDS_NO_CALLS } from '@memdb/client/tools';
 import { bearerToken } from '../../auth/tokens.js';
 import { principalOf } from '../../data/admission.js';
-import { type DataContext, getDataClient } from '../../data/data-context.js';
+import type { DataContext } from '../../data/data-context.js';
+import { getDataKeys } from '../../data/data-keys.js';
 import { streamWatchBatches } from '../../data/watch-feed.js';
 import { WATCH_HEADERS_DELAY_MS_MAX } from '../../limits.js';
 import { waitFor } from '../../platform/world.js';
 import { strictObjectSchema } from '../../requests/exact-schema.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
-import { keyQuery } from '../../requests/schemas.js';
 import type { Api, DataRequest } from '../environment.js';
 import { checkUnambiguous } from '../guards.js';
 import { keyOf } from '../key-parameter.js';
 import { failures, route, validate } from '../route-parts.js';
+import { spaceQuery } from './data-schemas.js';
+import { callerOf } from './keys-caller.js';
 import { NO_STORE_HEADERS } from './values.js';
 
 const query = strictObjectSchema({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
   key: z.string().min(1).max(16_384).optional().describe('only this key'),
-  ...keyQuery.shape,
+  ...spaceQuery.shape,
   from: z.string().optional().describe('the id of an event to go on behind, or now; Last-Event-ID goes before it'),
   counters: z.enum(['true', 'false']).optional().describe('counters in the place of keys'),
   collections: z
@@ -83,7 +85,7 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
     collections: collections === 'true',
     [HOLDS_NO_CALLS]: true,
   };
-  const watch = (await getDataClient(context, request.get('principal'))).watch(options);
+  const watch = (await getDataKeys(context, callerOf(request, asked))).watch(options);
   if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
   const feed = streamWatchBatches(context, watch, { exchange: request.env?.outgoing, token });
   const isWanted = ({ keyBytes }: WatchEvent | CollectionEvent): boolean =>

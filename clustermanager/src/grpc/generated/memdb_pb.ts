@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file memdb.proto.
  */
 export const file_memdb: GenFile = /*@__PURE__*/
-  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNIkUKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSKsAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiDQoLU2V0UmVzcG9uc2UiSAoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIQCg5EZWxldGVSZXNwb25zZSLKAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAkILCgljb25kaXRpb25CCAoGZWZmZWN0QggKBmV4cGlyeSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSJqCg5HZXRNYW55UmVxdWVzdBIMCgRrZXlzGAEgAygMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgDIAEoCCKmAQoPR2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2UuUmVzdWx0GmAKBlJlc3VsdBImCgVmb3VuZBgBIAEoCzIVLm1lbWRiLnYxLkdldFJlc3BvbnNlSAASJAoHZmFpbHVyZRgCIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVIAEIICgZyZXN1bHQiVwoOU2V0TWFueVJlcXVlc3QSJQoHZW50cmllcxgBIAMoCzIULm1lbWRiLnYxLlNldFJlcXVlc3QSHgoWcmV0dXJuX3BhcnRpYWxfc3VjY2VzcxgCIAEoCCJyCg9TZXRNYW55UmVzcG9uc2USMQoHcmVzdWx0cxgBIAMoCzIgLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZS5SZXN1bHQaLAoGUmVzdWx0EiIKB2ZhaWx1cmUYASABKAsyES5tZW1kYi52MS5GYWlsdXJlIlIKCkFkZFJlcXVlc3QSCwoDa2V5GAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhcKD2lkZW1wb3RlbmN5X2tleRgDIAEoCUIJCgdfYW1vdW50IhoKC0FkZFJlc3BvbnNlEgsKA3N1bRgBIAEoEiItCgtTY2FuUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIiwKDFNjYW5SZXNwb25zZRIMCgRrZXlzGAEgAygMEg4KBmN1cnNvchgCIAEoCSKQAQoMUmFuZ2VSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBINCgVzdGFydBgCIAEoDBILCgNlbmQYAyABKAwSDwoHcmV2ZXJzZRgEIAEoCBINCgVsaW1pdBgFIAEoDRIOCgZjdXJzb3IYBiABKAkSEQoJZGVsaW1pdGVyGAcgASgMEhEKCWtleXNfb25seRgIIAEoCCJcCghSYW5nZVJvdxILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARISCgpjb2xsZWN0aW9uGAMgASgJEhEKCWlzX2ZvbGRlchgEIAEoCEIICgZfdmFsdWUiQQoNUmFuZ2VSZXNwb25zZRIgCgRyb3dzGAEgAygLMhIubWVtZGIudjEuUmFuZ2VSb3cSDgoGY3Vyc29yGAIgASgJIlMKDFdhdGNoUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDAoEZnJvbRgCIAEoCRIQCghjb3VudGVycxgDIAEoCBITCgtjb2xsZWN0aW9ucxgEIAEoCCLPAgoNV2F0Y2hSZXNwb25zZRIqCgRraW5kGAEgASgOMhwubWVtZGIudjEuV2F0Y2hSZXNwb25zZS5LaW5kEgsKA2tleRgCIAEoDBINCgV2YWx1ZRgDIAEoDBIeCgVzdGFtcBgEIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg0KBXRva2VuGAYgASgJEhIKCmNvbGxlY3Rpb24YByABKAkiggEKBEtpbmQSFAoQS0lORF9VTlNQRUNJRklFRBAAEgwKCEtJTkRfUFVUEAESDwoLS0lORF9ERUxFVEUQAhIMCghLSU5EX0dBUBADEg8KC0tJTkRfU1lOQ0VEEAQSEQoNS0lORF9QUk9HUkVTUxAFEhMKD0tJTkRfQ09MTEVDVElPThAGIkwKB0ZhaWx1cmUSDAoEY29kZRgBIAEoCRIiCgdvdXRjb21lGAIgASgOMhEubWVtZGIudjEuT3V0Y29tZRIPCgdtZXNzYWdlGAMgASgJIk0KEFF1b3J1bUdldFJlcXVlc3QSCwoDa2V5GAEgASgMEhEKB3JlcGxpZXMYAiABKA1IABINCgNhbGwYAyABKAhIAEIKCghyZXF1aXJlZCLGAgoRUXVvcnVtR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBmFncmVlZBgEIAEoCBI3CglyZXNwb25zZXMYBSADKAsyJC5tZW1kYi52MS5RdW9ydW1HZXRSZXNwb25zZS5SZXNwb25zZRp6CghSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKBXZhbHVlGAIgASgMSACIAQESHgoFc3RhbXAYAyABKAsyDy5tZW1kYi52MS5TdGFtcBIiCgdmYWlsdXJlGAQgASgLMhEubWVtZGIudjEuRmFpbHVyZUIICgZfdmFsdWVCCAoGX3ZhbHVlIk0KEUdldENvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIjChJHZXRDb3VudGVyUmVzcG9uc2USDQoFdmFsdWUYASABKBIi4AEKE0FkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIqCgtjb25zaXN0ZW5jeRgDIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5EiYKA3R0bBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCg9pZGVtcG90ZW5jeV9rZXkYBiABKAlCCQoHX2Ftb3VudCIwChRBZGRUb0NvdW50ZXJSZXNwb25zZRIQCgNzdW0YASABKBJIAIgBAUIGCgRfc3VtItEBChZUcnlBZGRUb0NvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESEAoDbWF4GAMgASgSSAGIAQESJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50QgYKBF9tYXgiawoXVHJ5QWRkVG9Db3VudGVyUmVzcG9uc2USDQoFYWRkZWQYASABKAgSEQoJcmVtYWluaW5nGAIgASgEEi4KC3JldHJ5X2FmdGVyGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiQKFERlbGV0ZUNvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwiFwoVRGVsZXRlQ291bnRlclJlc3BvbnNlKoQBCgtDb25zaXN0ZW5jeRIbChdDT05TSVNURU5DWV9VTlNQRUNJRklFRBAAEhMKD0NPTlNJU1RFTkNZX09ORRABEhYKEkNPTlNJU1RFTkNZX1FVT1JVTRACEhMKD0NPTlNJU1RFTkNZX0FMTBADEhYKEkNPTlNJU1RFTkNZX1NFUklBTBAEKlAKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhcKE09VVENPTUVfTk9UX0FQUExJRUQQARITCg9PVVRDT01FX1VOS05PV04QAjLVBwoIS2V5VmFsdWUSMgoDR2V0EhQubWVtZGIudjEuR2V0UmVxdWVzdBoVLm1lbWRiLnYxLkdldFJlc3BvbnNlEjIKA1NldBIULm1lbWRiLnYxLlNldFJlcXVlc3QaFS5tZW1kYi52MS5TZXRSZXNwb25zZRI7CgZEZWxldGUSFy5tZW1kYi52MS5EZWxldGVSZXF1ZXN0GhgubWVtZGIudjEuRGVsZXRlUmVzcG9uc2USOwoGQ2hhbmdlEhcubWVtZGIudjEuQ2hhbmdlUmVxdWVzdBoYLm1lbWRiLnYxLkNoYW5nZVJlc3BvbnNlEj4KB0dldE1hbnkSGC5tZW1kYi52MS5HZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLkdldE1hbnlSZXNwb25zZRI+CgdTZXRNYW55EhgubWVtZGIudjEuU2V0TWFueVJlcXVlc3QaGS5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2USMgoDQWRkEhQubWVtZGIudjEuQWRkUmVxdWVzdBoVLm1lbWRiLnYxLkFkZFJlc3BvbnNlEkQKCVF1b3J1bUdldBIaLm1lbWRiLnYxLlF1b3J1bUdldFJlcXVlc3QaGy5tZW1kYi52MS5RdW9ydW1HZXRSZXNwb25zZRJHCgpHZXRDb3VudGVyEhsubWVtZGIudjEuR2V0Q291bnRlclJlcXVlc3QaHC5tZW1kYi52MS5HZXRDb3VudGVyUmVzcG9uc2USTQoMQWRkVG9Db3VudGVyEh0ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVxdWVzdBoeLm1lbWRiLnYxLkFkZFRvQ291bnRlclJlc3BvbnNlElYKD1RyeUFkZFRvQ291bnRlchIgLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlcXVlc3QaIS5tZW1kYi52MS5UcnlBZGRUb0NvdW50ZXJSZXNwb25zZRJQCg1EZWxldGVDb3VudGVyEh4ubWVtZGIudjEuRGVsZXRlQ291bnRlclJlcXVlc3QaHy5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVzcG9uc2USNQoEU2NhbhIVLm1lbWRiLnYxLlNjYW5SZXF1ZXN0GhYubWVtZGIudjEuU2NhblJlc3BvbnNlEjgKBVJhbmdlEhYubWVtZGIudjEuUmFuZ2VSZXF1ZXN0GhcubWVtZGIudjEuUmFuZ2VSZXNwb25zZRI6CgVXYXRjaBIWLm1lbWRiLnYxLldhdGNoUmVxdWVzdBoXLm1lbWRiLnYxLldhdGNoUmVzcG9uc2UwAWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNImMKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSEgoFc3BhY2UYAyABKAxIAIgBAUIICgZfc3BhY2UiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSLKAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoFc3BhY2UYBiABKAxIAIgBAUIICgZfc3BhY2UiDQoLU2V0UmVzcG9uc2UiZgoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeRISCgVzcGFjZRgDIAEoDEgAiAEBQggKBl9zcGFjZSIQCg5EZWxldGVSZXNwb25zZSLoAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAhISCgVzcGFjZRgMIAEoDEgDiAEBQgsKCWNvbmRpdGlvbkIICgZlZmZlY3RCCAoGZXhwaXJ5QggKBl9zcGFjZSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSKIAQoOR2V0TWFueVJlcXVlc3QSDAoEa2V5cxgBIAMoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5Eh4KFnJldHVybl9wYXJ0aWFsX3N1Y2Nlc3MYAyABKAgSEgoFc3BhY2UYBCABKAxIAIgBAUIICgZfc3BhY2UipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IlcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0Eh4KFnJldHVybl9wYXJ0aWFsX3N1Y2Nlc3MYAiABKAgicgoPU2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2UuUmVzdWx0GiwKBlJlc3VsdBIiCgdmYWlsdXJlGAEgASgLMhEubWVtZGIudjEuRmFpbHVyZSJwCgpBZGRSZXF1ZXN0EgsKA2tleRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIXCg9pZGVtcG90ZW5jeV9rZXkYAyABKAkSEgoFc3BhY2UYBCABKAxIAYgBAUIJCgdfYW1vdW50QggKBl9zcGFjZSIaCgtBZGRSZXNwb25zZRILCgNzdW0YASABKBIiSwoLU2NhblJlcXVlc3QSDgoGcHJlZml4GAEgASgMEg4KBmN1cnNvchgCIAEoCRISCgVzcGFjZRgDIAEoDEgAiAEBQggKBl9zcGFjZSIsCgxTY2FuUmVzcG9uc2USDAoEa2V5cxgBIAMoDBIOCgZjdXJzb3IYAiABKAkirgEKDFJhbmdlUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDQoFc3RhcnQYAiABKAwSCwoDZW5kGAMgASgMEg8KB3JldmVyc2UYBCABKAgSDQoFbGltaXQYBSABKA0SDgoGY3Vyc29yGAYgASgJEhEKCWRlbGltaXRlchgHIAEoDBIRCglrZXlzX29ubHkYCCABKAgSEgoFc3BhY2UYCSABKAxIAIgBAUIICgZfc3BhY2UiXAoIUmFuZ2VSb3cSCwoDa2V5GAEgASgMEhIKBXZhbHVlGAIgASgMSACIAQESEgoKY29sbGVjdGlvbhgDIAEoCRIRCglpc19mb2xkZXIYBCABKAhCCAoGX3ZhbHVlIkEKDVJhbmdlUmVzcG9uc2USIAoEcm93cxgBIAMoCzISLm1lbWRiLnYxLlJhbmdlUm93Eg4KBmN1cnNvchgCIAEoCSJxCgxXYXRjaFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAkSEAoIY291bnRlcnMYAyABKAgSEwoLY29sbGVjdGlvbnMYBCABKAgSEgoFc3BhY2UYBSABKAxIAIgBAUIICgZfc3BhY2UizwIKDVdhdGNoUmVzcG9uc2USKgoEa2luZBgBIAEoDjIcLm1lbWRiLnYxLldhdGNoUmVzcG9uc2UuS2luZBILCgNrZXkYAiABKAwSDQoFdmFsdWUYAyABKAwSHgoFc3RhbXAYBCABKAsyDy5tZW1kYi52MS5TdGFtcBIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV0b2tlbhgGIAEoCRISCgpjb2xsZWN0aW9uGAcgASgJIoIBCgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABIMCghLSU5EX1BVVBABEg8KC0tJTkRfREVMRVRFEAISDAoIS0lORF9HQVAQAxIPCgtLSU5EX1NZTkNFRBAEEhEKDUtJTkRfUFJPR1JFU1MQBRITCg9LSU5EX0NPTExFQ1RJT04QBiJMCgdGYWlsdXJlEgwKBGNvZGUYASABKAkSIgoHb3V0Y29tZRgCIAEoDjIRLm1lbWRiLnYxLk91dGNvbWUSDwoHbWVzc2FnZRgDIAEoCSJNChBRdW9ydW1HZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBIRCgdyZXBsaWVzGAIgASgNSAASDQoDYWxsGAMgASgISABCCgoIcmVxdWlyZWQixgIKEVF1b3J1bUdldFJlc3BvbnNlEhIKBXZhbHVlGAEgASgMSACIAQESHgoFc3RhbXAYAiABKAsyDy5tZW1kYi52MS5TdGFtcBIuCgpleHBpcmVzX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZhZ3JlZWQYBCABKAgSNwoJcmVzcG9uc2VzGAUgAygLMiQubWVtZGIudjEuUXVvcnVtR2V0UmVzcG9uc2UuUmVzcG9uc2UaegoIUmVzcG9uc2USDAoEbm9kZRgBIAEoDRISCgV2YWx1ZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXASIgoHZmFpbHVyZRgEIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVCCAoGX3ZhbHVlQggKBl92YWx1ZSJNChFHZXRDb3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiIwoSR2V0Q291bnRlclJlc3BvbnNlEg0KBXZhbHVlGAEgASgSIuABChNBZGRUb0NvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESKgoLY29uc2lzdGVuY3kYAyABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeRImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnQiMAoUQWRkVG9Db3VudGVyUmVzcG9uc2USEAoDc3VtGAEgASgSSACIAQFCBgoEX3N1bSLRAQoWVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhAKA21heBgDIAEoEkgBiAEBEiYKA3R0bBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCg9pZGVtcG90ZW5jeV9rZXkYBiABKAlCCQoHX2Ftb3VudEIGCgRfbWF4ImsKF1RyeUFkZFRvQ291bnRlclJlc3BvbnNlEg0KBWFkZGVkGAEgASgIEhEKCXJlbWFpbmluZxgCIAEoBBIuCgtyZXRyeV9hZnRlchgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIkChREZWxldGVDb3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMIhcKFURlbGV0ZUNvdW50ZXJSZXNwb25zZSIzChFMaXN0U3BhY2VzUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIjMKEkxpc3RTcGFjZXNSZXNwb25zZRINCgVuYW1lcxgBIAMoDBIOCgZjdXJzb3IYAiABKAkiHwoPR2V0U3BhY2VSZXF1ZXN0EgwKBG5hbWUYASABKAwiXwoQR2V0U3BhY2VSZXNwb25zZRIMCgRrZXlzGAEgASgEEg0KBWJ5dGVzGAIgASgEEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInoKEkV4cGlyZVNwYWNlUmVxdWVzdBIMCgRuYW1lGAEgASgMEiYKA3R0bBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCIkChNFeHBpcmVTcGFjZVJlc3BvbnNlEg0KBWZvdW5kGAEgASgIIiAKEERyb3BTcGFjZVJlcXVlc3QSDAoEbmFtZRgBIAEoDCIiChFEcm9wU3BhY2VSZXNwb25zZRINCgVmb3VuZBgBIAEoCCqEAQoLQ29uc2lzdGVuY3kSGwoXQ09OU0lTVEVOQ1lfVU5TUEVDSUZJRUQQABITCg9DT05TSVNURU5DWV9PTkUQARIWChJDT05TSVNURU5DWV9RVU9SVU0QAhITCg9DT05TSVNURU5DWV9BTEwQAxIWChJDT05TSVNURU5DWV9TRVJJQUwQBCpQCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIXChNPVVRDT01FX05PVF9BUFBMSUVEEAESEwoPT1VUQ09NRV9VTktOT1dOEAIy8wkKCEtleVZhbHVlEjIKA0dldBIULm1lbWRiLnYxLkdldFJlcXVlc3QaFS5tZW1kYi52MS5HZXRSZXNwb25zZRIyCgNTZXQSFC5tZW1kYi52MS5TZXRSZXF1ZXN0GhUubWVtZGIudjEuU2V0UmVzcG9uc2USOwoGRGVsZXRlEhcubWVtZGIudjEuRGVsZXRlUmVxdWVzdBoYLm1lbWRiLnYxLkRlbGV0ZVJlc3BvbnNlEjsKBkNoYW5nZRIXLm1lbWRiLnYxLkNoYW5nZVJlcXVlc3QaGC5tZW1kYi52MS5DaGFuZ2VSZXNwb25zZRI+CgdHZXRNYW55EhgubWVtZGIudjEuR2V0TWFueVJlcXVlc3QaGS5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2USPgoHU2V0TWFueRIYLm1lbWRiLnYxLlNldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlEjIKA0FkZBIULm1lbWRiLnYxLkFkZFJlcXVlc3QaFS5tZW1kYi52MS5BZGRSZXNwb25zZRJECglRdW9ydW1HZXQSGi5tZW1kYi52MS5RdW9ydW1HZXRSZXF1ZXN0GhsubWVtZGIudjEuUXVvcnVtR2V0UmVzcG9uc2USRwoKR2V0Q291bnRlchIbLm1lbWRiLnYxLkdldENvdW50ZXJSZXF1ZXN0GhwubWVtZGIudjEuR2V0Q291bnRlclJlc3BvbnNlEk0KDEFkZFRvQ291bnRlchIdLm1lbWRiLnYxLkFkZFRvQ291bnRlclJlcXVlc3QaHi5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXNwb25zZRJWCg9UcnlBZGRUb0NvdW50ZXISIC5tZW1kYi52MS5UcnlBZGRUb0NvdW50ZXJSZXF1ZXN0GiEubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVzcG9uc2USUAoNRGVsZXRlQ291bnRlchIeLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXF1ZXN0Gh8ubWVtZGIudjEuRGVsZXRlQ291bnRlclJlc3BvbnNlEjUKBFNjYW4SFS5tZW1kYi52MS5TY2FuUmVxdWVzdBoWLm1lbWRiLnYxLlNjYW5SZXNwb25zZRI4CgVSYW5nZRIWLm1lbWRiLnYxLlJhbmdlUmVxdWVzdBoXLm1lbWRiLnYxLlJhbmdlUmVzcG9uc2USOgoFV2F0Y2gSFi5tZW1kYi52MS5XYXRjaFJlcXVlc3QaFy5tZW1kYi52MS5XYXRjaFJlc3BvbnNlMAESRwoKTGlzdFNwYWNlcxIbLm1lbWRiLnYxLkxpc3RTcGFjZXNSZXF1ZXN0GhwubWVtZGIudjEuTGlzdFNwYWNlc1Jlc3BvbnNlEkEKCEdldFNwYWNlEhkubWVtZGIudjEuR2V0U3BhY2VSZXF1ZXN0GhoubWVtZGIudjEuR2V0U3BhY2VSZXNwb25zZRJKCgtFeHBpcmVTcGFjZRIcLm1lbWRiLnYxLkV4cGlyZVNwYWNlUmVxdWVzdBodLm1lbWRiLnYxLkV4cGlyZVNwYWNlUmVzcG9uc2USRAoJRHJvcFNwYWNlEhoubWVtZGIudjEuRHJvcFNwYWNlUmVxdWVzdBobLm1lbWRiLnYxLkRyb3BTcGFjZVJlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Names one version of a key. The stamps of a key only grow.
@@ -53,6 +53,13 @@ export type GetRequest = Message<"memdb.v1.GetRequest"> & {
    * @generated from field: memdb.v1.Consistency consistency = 2;
    */
   consistency: Consistency;
+
+  /**
+   * The space that has the key. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 3;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -125,6 +132,13 @@ export type SetRequest = Message<"memdb.v1.SetRequest"> & {
    * @generated from field: google.protobuf.Timestamp expires_at = 5;
    */
   expiresAt?: Timestamp | undefined;
+
+  /**
+   * The space that has the key. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 6;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -160,6 +174,13 @@ export type DeleteRequest = Message<"memdb.v1.DeleteRequest"> & {
    * @generated from field: memdb.v1.Consistency consistency = 2;
    */
   consistency: Consistency;
+
+  /**
+   * The space that has the key. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 3;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -277,6 +298,13 @@ export type ChangeRequest = Message<"memdb.v1.ChangeRequest"> & {
     value: boolean;
     case: "keepExpiry";
   } | { case: undefined; value?: undefined };
+
+  /**
+   * The space that has the key. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 12;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -339,6 +367,13 @@ export type GetManyRequest = Message<"memdb.v1.GetManyRequest"> & {
    * @generated from field: bool return_partial_success = 3;
    */
   returnPartialSuccess: boolean;
+
+  /**
+   * The space that has the keys. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 4;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -480,6 +515,13 @@ export type AddRequest = Message<"memdb.v1.AddRequest"> & {
    * @generated from field: string idempotency_key = 3;
    */
   idempotencyKey: string;
+
+  /**
+   * The space that has the key. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 4;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -523,6 +565,13 @@ export type ScanRequest = Message<"memdb.v1.ScanRequest"> & {
    * @generated from field: string cursor = 2;
    */
   cursor: string;
+
+  /**
+   * The space that has the keys. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 3;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -615,6 +664,13 @@ export type RangeRequest = Message<"memdb.v1.RangeRequest"> & {
    * @generated from field: bool keys_only = 8;
    */
   keysOnly: boolean;
+
+  /**
+   * The space that has the keys. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 9;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -641,7 +697,7 @@ export type RangeRow = Message<"memdb.v1.RangeRow"> & {
   value?: Uint8Array | undefined;
 
   /**
-   * "hash", "set", "zset", "list" or "stream", if the key holds one.
+   * "hash", "set", "zset", "list", "stream" or "space", if the key holds one.
    *
    * @generated from field: string collection = 3;
    */
@@ -717,6 +773,13 @@ export type WatchRequest = Message<"memdb.v1.WatchRequest"> & {
    * @generated from field: bool collections = 4;
    */
   collections: boolean;
+
+  /**
+   * The space that has the keys. The main store, when absent.
+   *
+   * @generated from field: optional bytes space = 5;
+   */
+  space?: Uint8Array | undefined;
 };
 
 /**
@@ -763,7 +826,7 @@ export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
   token: string;
 
   /**
-   * Of a key that holds a collection: "hash", "set", "zset", "list", "stream" or "database".
+   * Of a key that holds a collection: "hash", "set", "zset", "list", "stream", "space" or "database".
    *
    * @generated from field: string collection = 7;
    */
@@ -1202,6 +1265,190 @@ export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*
   messageDesc(file_memdb, 32);
 
 /**
+ * @generated from message memdb.v1.ListSpacesRequest
+ */
+export type ListSpacesRequest = Message<"memdb.v1.ListSpacesRequest"> & {
+  /**
+   * Only names that begin so.
+   *
+   * @generated from field: bytes prefix = 1;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * Of the page before; empty for the first one.
+   *
+   * @generated from field: string cursor = 2;
+   */
+  cursor: string;
+};
+
+/**
+ * Describes the message memdb.v1.ListSpacesRequest.
+ * Use `create(ListSpacesRequestSchema)` to create a new message.
+ */
+export const ListSpacesRequestSchema: GenMessage<ListSpacesRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 33);
+
+/**
+ * @generated from message memdb.v1.ListSpacesResponse
+ */
+export type ListSpacesResponse = Message<"memdb.v1.ListSpacesResponse"> & {
+  /**
+   * The spaces among up to 1,000 keys, so there may be none.
+   *
+   * @generated from field: repeated bytes names = 1;
+   */
+  names: Uint8Array[];
+
+  /**
+   * For the next page. Empty when this was the last.
+   *
+   * @generated from field: string cursor = 2;
+   */
+  cursor: string;
+};
+
+/**
+ * Describes the message memdb.v1.ListSpacesResponse.
+ * Use `create(ListSpacesResponseSchema)` to create a new message.
+ */
+export const ListSpacesResponseSchema: GenMessage<ListSpacesResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 34);
+
+/**
+ * @generated from message memdb.v1.GetSpaceRequest
+ */
+export type GetSpaceRequest = Message<"memdb.v1.GetSpaceRequest"> & {
+  /**
+   * @generated from field: bytes name = 1;
+   */
+  name: Uint8Array;
+};
+
+/**
+ * Describes the message memdb.v1.GetSpaceRequest.
+ * Use `create(GetSpaceRequestSchema)` to create a new message.
+ */
+export const GetSpaceRequestSchema: GenMessage<GetSpaceRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 35);
+
+/**
+ * @generated from message memdb.v1.GetSpaceResponse
+ */
+export type GetSpaceResponse = Message<"memdb.v1.GetSpaceResponse"> & {
+  /**
+   * @generated from field: uint64 keys = 1;
+   */
+  keys: bigint;
+
+  /**
+   * About what their names and values take.
+   *
+   * @generated from field: uint64 bytes = 2;
+   */
+  bytes: bigint;
+
+  /**
+   * Absent when the space stays.
+   *
+   * @generated from field: google.protobuf.Timestamp expires_at = 3;
+   */
+  expiresAt?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.GetSpaceResponse.
+ * Use `create(GetSpaceResponseSchema)` to create a new message.
+ */
+export const GetSpaceResponseSchema: GenMessage<GetSpaceResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 36);
+
+/**
+ * @generated from message memdb.v1.ExpireSpaceRequest
+ */
+export type ExpireSpaceRequest = Message<"memdb.v1.ExpireSpaceRequest"> & {
+  /**
+   * @generated from field: bytes name = 1;
+   */
+  name: Uint8Array;
+
+  /**
+   * After what time the space expires, or when. Never, when both are absent.
+   *
+   * @generated from field: google.protobuf.Duration ttl = 2;
+   */
+  ttl?: Duration | undefined;
+
+  /**
+   * @generated from field: google.protobuf.Timestamp expires_at = 3;
+   */
+  expiresAt?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.ExpireSpaceRequest.
+ * Use `create(ExpireSpaceRequestSchema)` to create a new message.
+ */
+export const ExpireSpaceRequestSchema: GenMessage<ExpireSpaceRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 37);
+
+/**
+ * @generated from message memdb.v1.ExpireSpaceResponse
+ */
+export type ExpireSpaceResponse = Message<"memdb.v1.ExpireSpaceResponse"> & {
+  /**
+   * False if the space is absent. Nothing was changed then.
+   *
+   * @generated from field: bool found = 1;
+   */
+  found: boolean;
+};
+
+/**
+ * Describes the message memdb.v1.ExpireSpaceResponse.
+ * Use `create(ExpireSpaceResponseSchema)` to create a new message.
+ */
+export const ExpireSpaceResponseSchema: GenMessage<ExpireSpaceResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 38);
+
+/**
+ * @generated from message memdb.v1.DropSpaceRequest
+ */
+export type DropSpaceRequest = Message<"memdb.v1.DropSpaceRequest"> & {
+  /**
+   * @generated from field: bytes name = 1;
+   */
+  name: Uint8Array;
+};
+
+/**
+ * Describes the message memdb.v1.DropSpaceRequest.
+ * Use `create(DropSpaceRequestSchema)` to create a new message.
+ */
+export const DropSpaceRequestSchema: GenMessage<DropSpaceRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 39);
+
+/**
+ * @generated from message memdb.v1.DropSpaceResponse
+ */
+export type DropSpaceResponse = Message<"memdb.v1.DropSpaceResponse"> & {
+  /**
+   * Whether the space had keys.
+   *
+   * @generated from field: bool found = 1;
+   */
+  found: boolean;
+};
+
+/**
+ * Describes the message memdb.v1.DropSpaceResponse.
+ * Use `create(DropSpaceResponseSchema)` to create a new message.
+ */
+export const DropSpaceResponseSchema: GenMessage<DropSpaceResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 40);
+
+/**
  * How many replicas answer before the call does.
  *
  * @generated from enum memdb.v1.Consistency
@@ -1445,6 +1692,46 @@ export const KeyValue: GenService<{
     methodKind: "server_streaming";
     input: typeof WatchRequestSchema;
     output: typeof WatchResponseSchema;
+  },
+  /**
+   * A page of the names of spaces, in order.
+   *
+   * @generated from rpc memdb.v1.KeyValue.ListSpaces
+   */
+  listSpaces: {
+    methodKind: "unary";
+    input: typeof ListSpacesRequestSchema;
+    output: typeof ListSpacesResponseSchema;
+  },
+  /**
+   * The size and the expiry of a space. An absent space is no error: it has no keys.
+   *
+   * @generated from rpc memdb.v1.KeyValue.GetSpace
+   */
+  getSpace: {
+    methodKind: "unary";
+    input: typeof GetSpaceRequestSchema;
+    output: typeof GetSpaceResponseSchema;
+  },
+  /**
+   * Sets when a whole space expires.
+   *
+   * @generated from rpc memdb.v1.KeyValue.ExpireSpace
+   */
+  expireSpace: {
+    methodKind: "unary";
+    input: typeof ExpireSpaceRequestSchema;
+    output: typeof ExpireSpaceResponseSchema;
+  },
+  /**
+   * Deletes a space with all its keys, in one step.
+   *
+   * @generated from rpc memdb.v1.KeyValue.DropSpace
+   */
+  dropSpace: {
+    methodKind: "unary";
+    input: typeof DropSpaceRequestSchema;
+    output: typeof DropSpaceResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_memdb, 0);

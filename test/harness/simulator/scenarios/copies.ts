@@ -224,6 +224,8 @@ class Run extends ClientRun {
       this.begin(isKilled ? 'killed-run' : 'failed-run', problem);
       if (isCalm && !isKilled) throw new Error(`an undisturbed run fails: ${problem}`);
       if (!isKilled) await site.options.pause(Math.max(0, calmFromMs - world.nowMs));
+      for (const torn of await site.asAdmin((client) => this.#application.tornSpaces(client, 'shop:')))
+        this.fail(`an interrupted run has left the space ${torn}`);
     }
     throw new Error('no run succeeds');
   }

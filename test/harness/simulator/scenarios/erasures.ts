@@ -185,7 +185,8 @@ class Run extends ClientRun {
     const reading = { client: this.#db, timeoutMs: TIMEOUT_MS, nowMs: () => 0 };
     for (let round = 0; this.#isTrading; round++) {
       const copy =
-        round % 20 === 0 && tried(new LiveDatabases(reading, new Spool(memoryScratchFile), 'credit').copy(DATABASE));
+        round % 20 === 0 &&
+        tried(new LiveDatabases({ ...reading, spool: new Spool(memoryScratchFile) }, 'credit').copy(DATABASE));
       await Promise.all([transfer(), tried(this.#db.set(`churn${round % 300}`, padded(`${round}`)))]);
       const entries = await copy;
       if (typeof entries === 'function') {

@@ -7,8 +7,10 @@ const LATER = new Date('2100-01-01T00:00:00Z');
 const COUNTERS = Array.from({ length: 24 }, (_, at) => `counter${at}`);
 /** More than one line of an export holds. */
 const LONG_LIST = Array.from({ length: 2500 }, (_, at) => `${at}`);
+/** The keys of each space. One is only a root, one has pages, and one is staged. */
+const SPACES = Object.entries({ small: 3, medium: 150, large: 2100 });
 
-/** An application with counters of both kinds of add, locks, collections and a shop, and the programs that run on it and its copy. */
+/** An application with counters of both kinds of add, locks, collections, spaces and a shop, and the programs that run on it and its copy. */
 export class CopiedApplication {
   /** The shop's acknowledged orders. */
   readonly orders: string[] = [];
@@ -26,6 +28,21 @@ export class CopiedApplication {
     await db.cas('serial', undefined, 'first');
     await db.hash('hash').set('name', 'Ada');
     for (const store of [db, db.atomic(1)]) await store.list('list').pushLast(LONG_LIST);
+    for (const [name, keys] of SPACES) {
+      await db.space(name).setMany(LONG_LIST.slice(0, keys).map((key) => [key, 'v']));
+      await db.space(name).expire({ expiresAt: LATER });
+    }
+  }
+
+  /** The spaces that are neither absent nor whole with their expiry. */
+  async tornSpaces(db: Client, prefix: string): Promise<string[]> {
+    const torn: string[] = [];
+    for (const [name, whole] of SPACES) {
+      const { keys } = await db.space(prefix + name).size();
+      const isWhole = keys === whole && Number(await db.space(prefix + name).expiresAt()) === Number(LATER);
+      if (keys !== 0 && !isWhole) torn.push(`${name} with ${keys} keys`);
+    }
+    return torn;
   }
 
   async #fillCounter(db: Client, name: string): Promise<void> {
@@ -69,6 +86,11 @@ export class CopiedApplication {
     const answers = await Promise.all(COUNTERS.map(ofCounter));
     for (const store of [db, db.atomic(1)])
       answers.push(`the list is whole: ${`${await store.list('list').range(0, -1)}` === `${LONG_LIST}`}`);
+    for (const [name] of SPACES) {
+      const space = db.space(name);
+      answers.push(`${name} has ${(await space.size()).keys} keys until ${Number(await space.expiresAt())}`);
+      answers.push(`cas in ${name}: ${await space.cas('2', 'v', 'w')}`);
+    }
     answers.push(`cas: ${await db.cas('serial', 'first', 'second')}`, `hash: ${await db.hash('hash').get('name')}`);
     return answers;
   }

@@ -1,0 +1,111 @@
+import type { Client } from '@memdb/client';
+import { type Command, Option } from 'commander';
+import { countWithNoun } from '../../migrate/omissions.js';
+import { quoteText } from '../../model/control-characters.js';
+import { ExitCode } from '../../terminal/cli-error.js';
+import { formatBytesCompact } from '../../terminal/text-table.js';
+import { asText } from '../../terminal/value-text.js';
+import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
+import { type CliContext, confirm } from '../context/cli-context.js';
+import { addMainStoreOptions, parseSpace } from './database-option.js';
+import { limitOption } from './report-text.js';
+import { parseTtl } from './single-key.js';
+
+interface ListOptions extends DataOptions {
+  readonly prefix?: string;
+  readonly limit?: number;
+}
+
+interface ExpireOptions extends DataOptions {
+  readonly ttl?: number;
+  readonly never?: true;
+}
+
+/** `memdb space list|size|expire|drop`. The commands for keys reach those of a space with `--space`. */
+export function registerSpaceCommand(program: Command, context: CliContext): void {
+  const { report } = context;
+  const space = program
+    .command('space')
+    .description('list spaces, or size, expire or drop one; get, set, delete and keys reach its keys with --space');
+  const subcommand = (name: string, description: string): Command =>
+    addDataOptions(addMainStoreOptions(space.command(name).description(description), 'spaces'));
+  const onOne = (name: string, description: string): Command =>
+    subcommand(name, `${description}; exits with 3 if it is absent`).argument('<name>', 'the space', parseSpace);
+  const reportAbsent = (name: string): void => {
+    context.exitCode = ExitCode.notFound;
+    if (!report.json) report.note(`memdb: there is no space ${quoteText(name)}`);
+    report.result({ space: name, found: false }, '');
+  };
+
+  subcommand('list', 'print the names of spaces in order, one a line; this builds an index')
+    .option('--prefix <text>', 'only those that begin so')
+    .addOption(limitOption('stop after so many'))
+    .action((options: ListOptions) => withClient(context, options, (client) => list(client, options, context)));
+
+  onOne('size', 'print the keys, bytes and expiry of a space').action((name: string, options: DataOptions) =>
+    withClient(context, options, async (client) => {
+      const handle = client.space(name);
+      const [{ keys, bytes }, expiresAt] = await Promise.all([
+        handle.size(callOptions(options)),
+        handle.expiresAt(callOptions(options)),
+      ]);
+      if (keys === 0) return reportAbsent(name);
+      const expiry = expiresAt === undefined ? '' : `, expires ${expiresAt.toISOString()}`;
+      report.result(
+        { space: name, found: true, keys, bytes, expiresAt: expiresAt?.toISOString() ?? null },
+        `${sizeText(keys, bytes)}${expiry}\n`,
+      );
+    }),
+  );
+
+  const expire: Command = onOne('expire', 'set when a whole space ends')
+    .option('--ttl <time>', 'after this time: 500ms, 10s, 5m, 2h, 7d', parseTtl)
+    .addOption(new Option('--never', 'remove its expiry').conflicts('ttl'))
+    .action((name: string, options: ExpireOptions) => {
+      const { ttl: ttlMs, never } = options;
+      if (ttlMs === undefined && !never) expire.error('error: give --ttl or --never');
+      context.mayWrite = true;
+      return withClient(context, options, async (client) => {
+        const [handle, call] = [client.space(name), callOptions(options)];
+        if (!(await (ttlMs === undefined ? handle.persist(call) : handle.expire({ ...call, ttlMs }))))
+          return reportAbsent(name);
+        report.result({ space: name, found: true, ttlMs }, never ? 'it does not expire\n' : 'it expires\n');
+      });
+    });
+
+  onOne('drop', 'delete a space with all its keys in one step, after a confirmation')
+    .option('--yes', 'do not ask')
+    .action((name: string, options: DataOptions & { readonly yes?: true }) =>
+      withClient(context, options, async (client) => {
+        const [handle, call] = [client.space(name), callOptions(options)];
+        const { keys, bytes } = await handle.size(call);
+        if (keys === 0) return reportAbsent(name);
+        await confirm(
+          `Drop the space ${quoteText(name)}, with ${sizeText(keys, bytes)}?`,
+          options.yes === true,
+          context,
+        );
+        context.mayWrite = true;
+        if (!(await handle.drop(call))) return reportAbsent(name);
+        report.result({ space: name, found: true, dropped: true }, 'dropped\n');
+      }),
+    );
+}
+
+function sizeText(keys: number, bytes: number): string {
+  return `${countWithNoun(keys, 'key')}, ${formatBytesCompact(bytes)}`;
+}
+
+async function list(client: Client, options: ListOptions, { report, io }: CliContext): Promise<void> {
+  const { prefix, limit = Number.POSITIVE_INFINITY } = options;
+  let [count, complete] = [0, true];
+  report.beginList('spaces');
+  for await (const name of client.spacesBytes({ prefix, ...callOptions(options) })) {
+    complete = count < limit;
+    if (!complete) break;
+    report.listItem(asText(name) ?? { spaceBase64: Buffer.from(name).toString('base64') }, Buffer.from([...name, 10]));
+    count++;
+    await io.outputDrained();
+  }
+  report.endList({ count, complete });
+}

@@ -1,0 +1,105 @@
+import { byteText, CollectionType, collectionTypeName, textBytes, viewOf } from '@memdb/protocol';
+import { decodeRoot } from '../collections/collection.js';
+import { type Entry, STRING_TYPE } from '../collections/entry.js';
+import { open } from '../collections/open.js';
+import { PageReader, type PageSource } from '../collections/page-reader.js';
+import type { Space } from '../collections/space.js';
+import type { WorkingSet } from '../collections/working-set.js';
+import { timesOfRoot } from '../model/field-times.js';
+import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../model/page.js';
+import { elementsOfTree } from '../redis/commands/collections/plain-values.js';
+import { streamStateOf } from '../redis/commands/streams/groups/stream-state.js';
+import { type CollectionHead, type CollectionPart, isPartType, partsOf } from './collection-part.js';
+import type { KeyEntry } from './entry.js';
+import type { KeyAddress } from './key-address.js';
+import { partsOfSpace, type SpacePart } from './space-part.js';
+
+/** Whether `source` has every page that a root reaches. */
+export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
+  const isWhole = (body: string | undefined): boolean => {
+    if (body === undefined) return false;
+    const end = CHILD_COUNT_BYTES + (body.charCodeAt(0) + 256 * body.charCodeAt(1)) * PAGE_NAME_BYTES;
+    for (let at = CHILD_COUNT_BYTES; at < end; at += PAGE_NAME_BYTES) {
+      if (!isWhole(source.read(body.slice(at, at + PAGE_NAME_BYTES)))) return false;
+    }
+    return true;
+  };
+  return isWhole(byteText(root));
+}
+
+/** The keys of a root. Their pages are read as they are needed, which throws if one is absent. */
+export function openRoot(root: Uint8Array, source: PageSource): WorkingSet {
+  const { collection } = decodeRoot(byteText(root));
+  if (collection === undefined) throw new Error('a root has no collection');
+  return open(collection, new PageReader(source));
+}
+
+/** The parts of a key's collection. */
+export function partsOfCollection(
+  head: Omit<CollectionHead, 'type'>,
+  { type: number, tree }: Entry,
+): Iterable<CollectionPart> {
+  const type = collectionTypeName(number) ?? '';
+  if (!isPartType(type) || tree === undefined) throw new Error(`a key has a collection of the unknown type ${number}`);
+  return partsOf({ ...head, type, ...(type === 'stream' && streamStateOf(tree)) }, elementsOfTree(type, tree));
+}
+
+/** A key of an atomic database or a space, with its collection in parts. */
+export function entriesOfKey(address: KeyAddress, entry: Entry): Iterable<KeyEntry> {
+  const head = { ...address, expiresAtMs: entry.expiresAtMs || undefined };
+  return entry.type === STRING_TYPE
+    ? [{ kind: 'key', ...head, value: textBytes(entry.text) }]
+    : partsOfCollection(head, entry);
+}
+
+/** The size of the space that a root has; undefined if it has none. */
+export function spaceBytesOf(root: Uint8Array): number | undefined {
+  const view = viewOf(root);
+  const { type, bytes } = readSummary(view, contentsOffset(view, 0));
+  return type === CollectionType.space ? bytes : undefined;
+}
+
+/** The expiry of a root's key, or undefined. Its record has the time at which the last field or inner key ends, if that is earlier. */
+export function ownExpiryOf(root: Uint8Array, recordMs: number | undefined): number | undefined {
+  return (timesOfRoot(viewOf(root), 0)?.keyMs ?? recordMs) || undefined;
+}
+
+/** Whether a key in the space of a root expires by then. */
+export function hasDueKeys(root: Uint8Array, nowMs: number): boolean {
+  const times = timesOfRoot(viewOf(root), 0);
+  return times !== undefined && times.firstMs <= nowMs;
+}
+
+/** A root with the key and the expiry of its record. */
+export interface RootRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly expiresAtMs: number | undefined;
+}
+
+/** The parts of a space, without the keys that have expired. */
+export function partsOfSpaceRoot(
+  { key, value, expiresAtMs }: RootRecord,
+  pages: PageSource,
+  nowMs: number,
+): Iterable<SpacePart> {
+  return partsOfSpace(
+    { key: key.slice(), expiresAtMs: ownExpiryOf(value, expiresAtMs) },
+    keysOfSpace(value.slice(), pages, nowMs),
+  );
+}
+
+/** An open space keeps what it has read, so it is opened anew after so many keys. */
+const KEYS_PER_OPENING = 1000;
+
+function* keysOfSpace(root: Uint8Array, pages: PageSource, nowMs: number): Generator<KeyEntry, void> {
+  const openSpace = (): Space => Object.assign(openRoot(root, pages) as Space, { nowMs });
+  const names: string[] = [];
+  let space = openSpace();
+  space.eachName('', (name) => names.push(name));
+  for (const [at, name] of names.entries()) {
+    if (at > 0 && at % KEYS_PER_OPENING === 0) space = openSpace();
+    const entry = space.get(name);
+    if (entry !== undefined) yield* entriesOfKey({ key: textBytes(name) }, entry);
+  }
+}

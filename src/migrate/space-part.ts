@@ -1,0 +1,69 @@
+import { PART_BYTES, PART_ELEMENTS } from './collection-part.js';
+import { bytesOfEntry, type KeyEntry } from './entry.js';
+import type { KeyAddress } from './key-address.js';
+
+/** What all parts of a space have in common. Its `key` is the name of the space. */
+export interface SpaceHead extends KeyAddress {
+  /** Expiry time in Unix milliseconds; undefined for a space that does not expire. */
+  readonly expiresAtMs: number | undefined;
+  /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
+  readonly isRelative?: true;
+}
+
+/** Some keys of a space, at least one. A space travels as consecutive parts, as a collection does. */
+export interface SpacePart extends SpaceHead {
+  readonly kind: 'space';
+  /** The parts of a collection follow each other, also from one part of the space into the next. Each has its expiry. */
+  readonly entries: readonly KeyEntry[];
+  /** Counted from 1. */
+  readonly number: number;
+  readonly hasMore: boolean;
+}
+
+/** Collects the keys of one space into parts. */
+export class SpaceBuilder {
+  readonly head: SpaceHead;
+  #entries: KeyEntry[] = [];
+  #elements = 0;
+  #bytes = 0;
+  #number = 0;
+
+  constructor(head: SpaceHead) {
+    this.head = head;
+  }
+
+  /** Returns the part before the entry, if that is full. */
+  add(entry: KeyEntry): SpacePart | undefined {
+    const [elements, bytes] = [entry.kind === 'key' ? 1 : 1 + entry.elements.length, bytesOfEntry(entry)];
+    const isFull = this.#elements + elements > PART_ELEMENTS || this.#bytes + bytes > PART_BYTES;
+    const full = isFull ? this.#takePart(true) : undefined;
+    this.#entries.push(entry);
+    this.#elements += elements;
+    this.#bytes += bytes;
+    return full;
+  }
+
+  /** Returns the last part, unless there was no key at all. */
+  finish(): SpacePart | undefined {
+    return this.#takePart(false);
+  }
+
+  #takePart(hasMore: boolean): SpacePart | undefined {
+    const entries = this.#entries;
+    if (entries.length === 0) return undefined;
+    this.#entries = [];
+    this.#elements = 0;
+    this.#bytes = 0;
+    return { ...this.head, kind: 'space', entries, number: ++this.#number, hasMore };
+  }
+}
+
+export function* partsOfSpace(head: SpaceHead, entries: Iterable<KeyEntry>): Generator<SpacePart, void> {
+  const builder = new SpaceBuilder(head);
+  for (const entry of entries) {
+    const full = builder.add(entry);
+    if (full !== undefined) yield full;
+  }
+  const last = builder.finish();
+  if (last !== undefined) yield last;
+}

@@ -1,0 +1,13 @@
+import type { Client } from '@memdb/client';
+import { readClusterClock } from '../../provisioning/node-statuses.js';
+import type { ReadOptions } from './read-key.js';
+
+const clocks: WeakMap<Client, Promise<() => number>> = new WeakMap();
+
+/** The time of the nodes, in Unix milliseconds. They are asked once, and only when it is needed, since that waits for a dead node. */
+export async function clusterNowMs(options: ReadOptions): Promise<number> {
+  const { client } = options;
+  const clock = clocks.get(client) ?? readClusterClock(client, options);
+  clocks.set(client, clock);
+  return (await clock)();
+}

@@ -1,0 +1,160 @@
+import type { Client } from '@memdb/client';
+import test from 'ava';
+import { RestorePart } from '../../src/backup/contents/restore-part.js';
+import { salvageLogs } from '../../src/backup/take/salvage-logs.js';
+import { withMethods } from '../../src/cli/cluster/client-views.js';
+import { registerPromote } from '../../src/cli/commands/promote.js';
+import { Applications } from '../../src/provisioning/applications.js';
+import { all, staged } from '../client/support/staged.js';
+import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
+import { runCommand } from '../harness/simulator/actors/command-line.js';
+import { BackupStage } from './backup-stage.js';
+import { readTenants, writeTenants } from './tenants.js';
+
+const NAMES = ['large', 't1', 't10'];
+const ABSENT = { expiresAt: undefined, keys: {} };
+const only = (space: string) => ({ part: new RestorePart({ space }) });
+
+/** Backs up the tenants, and returns what they hold. */
+async function backUpTenants(stage: BackupStage): Promise<Record<string, unknown>> {
+  await writeTenants(stage.db, stage.ports.clock.wallMs());
+  await stage.beginBackup();
+  return readTenants(stage.db);
+}
+
+staged('a restore brings spaces back with all types and expiries, but not what has expired', {}, async (t, stage) => {
+  const { db } = stage;
+  await db.space('over').set('otp', '1', { ttlMs: 5000 });
+  await db.space('ended').set('plan', 'trial');
+  await db.space('ended').expire({ ttlMs: 5000 });
+  await db.space('t1').set('brief', '1', { ttlMs: 5000 });
+  await db.set('plain', 'v');
+  await backUpTenants(stage);
+  await stage.pause(6000);
+  const saved = await readTenants(db);
+  await db.deleteRange({ start: 'a' });
+  t.like(await stage.beginRestore({ client: undefined }), { keys: 4, expired: 2 });
+  t.like(await stage.beginRestore(), { written: 4, differing: 0, shortfalls: [] });
+  t.deepEqual(await readTenants(db), saved);
+  t.deepEqual((await all(db.keys())).sort(), ['large', 'plain', 't1', 't10']);
+});
+
+staged(
+  'one space is restored alone, kept whole by a merge, and replaced whole by an overwrite',
+  {},
+  async (t, stage) => {
+    const { db } = stage;
+    const saved = await backUpTenants(stage);
+    for (const name of NAMES) {
+      await db.deleteRange({ start: 'a' });
+      t.like(await stage.beginRestore(only(name)), { written: 1, shortfalls: [] });
+      t.deepEqual(await all(db.keys()), [name]);
+      const space = db.space(name);
+      await Promise.all([space.deleteRange({ start: 'l' }), space.set('added', 'later'), space.persist()]);
+      const changed = await readTenants(db, [name]);
+      await t.throwsAsync(stage.beginRestore(only(name)), { code: 'cluster-not-empty', message: /--overwrite/ });
+      t.like(await stage.beginRestore({ ...only(name), existing: 'merge' }), { written: 0, kept: 1, differing: 1 });
+      t.deepEqual(await readTenants(db, [name]), changed);
+      t.like(await stage.beginRestore({ ...only(name), existing: 'overwrite' }), { written: 1, differing: 0 });
+      t.deepEqual(await readTenants(db, [name]), { [name]: saved[name] });
+      await space.drop();
+      await db.set(name, 'a string');
+      t.like(await stage.beginRestore({ ...only(name), existing: 'merge' }), { kept: 1 });
+      t.like(await stage.beginRestore({ ...only(name), existing: 'overwrite' }), { written: 1, differing: 0 });
+    }
+  },
+);
+
+staged('a merge keeps a space that a client creates while the restore writes it', {}, async (t, stage) => {
+  const { db } = stage;
+  await backUpTenants(stage);
+  await db.deleteRange({ start: 'a' });
+  const relayCommands: Client['relayCommands'] = async (key, commands, isWrite, options) => {
+    if (isWrite && NAMES.includes(`${Buffer.from(key)}`)) await db.space(key).set('new', 'v');
+    return db.relayCommands(key, commands, isWrite, options);
+  };
+  t.like(await stage.beginRestore({ client: withMethods(db, { relayCommands }), existing: 'merge' }), { kept: 3 });
+  for (const name of NAMES) t.deepEqual(await all(db.space(name).keys()), ['new']);
+});
+
+staged('a space is whole or absent after an interruption at any write, and after a refusal', {}, async (t, stage) => {
+  const { db } = stage;
+  const saved = await backUpTenants(stage);
+  await db.space('large').drop();
+  let [allowed, isRestored] = [0, false];
+  for (; !isRestored; allowed += 2) {
+    let left = allowed;
+    const relayCommands: Client['relayCommands'] = (key, commands, isWrite, options) =>
+      isWrite && left-- <= 0 ? Promise.reject(new Error('ended')) : db.relayCommands(key, commands, isWrite, options);
+    const client = withMethods(db, { relayCommands });
+    await stage.beginRestore({ ...only('large'), client }).catch((error) => t.is(error.message, 'ended'));
+    isRestored = await db.contains('large');
+    t.deepEqual(await readTenants(db, ['large']), { large: isRestored ? saved.large : ABSENT });
+  }
+  t.true(allowed > 4);
+
+  const small = new BackupStage(2, { awaits: true, valueBytesMax: 1024 });
+  const restore = async (): Promise<void> => {
+    await small.db.space('t10').set('old', 'stays');
+    const { shortfalls } = await small.beginRestore({ ...only('t10'), target: stage.target(), existing: 'overwrite' });
+    t.regex(shortfalls.join(), /1 values are not restored/);
+    t.deepEqual([await all(small.db.keys()), await all(small.db.space('t10').keys())], [['t10'], ['old']]);
+  };
+  await small.settle(restore());
+});
+
+staged('an overwrite puts no string or collection in the place of a space', {}, async (t, stage) => {
+  const { db } = stage;
+  await Promise.all([db.set('a', 'v'), db.hash('b').set('f', 'v'), db.set('c', 'v')]);
+  await stage.beginBackup();
+  await db.deleteRange({ start: 'a' });
+  for (const name of ['a', 'b']) await db.space(name).set('plan', 'pro');
+  const { shortfalls } = await stage.beginRestore({ existing: 'overwrite' });
+  t.regex(shortfalls.join(), /2 values are not restored/);
+  t.deepEqual(await Promise.all([db.space('a').get('plan'), db.space('b').get('plan'), db.get('c')]), [
+    'pro',
+    'pro',
+    'v',
+  ]);
+});
+
+staged('the spaces of an application are restored with it, or alone', {}, async (t, stage) => {
+  const { db, cluster, ports } = stage;
+  const operator = new Applications(operatorOptions(cluster, ports, 10_000));
+  await operator.create('shop', { memory: '4MiB', databases: 1 });
+  const names = NAMES.map((name) => `shop:${name}`);
+  await writeTenants(db, ports.clock.wallMs(), 'shop:');
+  const saved = await readTenants(db, names);
+  await stage.beginBackup();
+  await operator.remove('shop');
+  const client = stage.adminClient();
+  await client.ready();
+  t.like(await stage.beginRestore({ app: 'shop', client }), { written: 3, shortfalls: [] });
+  t.deepEqual(await readTenants(db, names), saved);
+  for (const name of names) await db.space(name).drop();
+  t.like(await stage.beginRestore({ app: 'shop', client, partOfApp: { space: 't1' } }), { written: 1 });
+  t.deepEqual(await all(db.keys()), ['shop:t1']);
+});
+
+test.serial('spaces outlast a promotion, and are salvaged from a node that it has given up', async (t) => {
+  const stage = new BackupStage(1, { awaits: true, nodes: 3 });
+  const { db, cluster, ports, world } = stage;
+  const saved = await stage.settle(writeTenants(db, ports.clock.wallMs()).then(() => readTenants(db)));
+  await stage.settle(stage.pause(1500));
+  for (const name of ['n2', 'n3']) cluster.crash(name);
+  await stage.settle(stage.pause(2000));
+  const connect = async (): Promise<Client> => {
+    const client = stage.adminClient();
+    await client.ready();
+    return client;
+  };
+  t.like(await stage.settle(runCommand(ports, connect, [registerPromote], ['promote', '--yes'])), { code: 0 });
+  t.deepEqual(await stage.settle(readTenants(db)), saved);
+  await stage.settle(db.space('large').transaction((tx) => tx.set('after', 'v')));
+
+  const fresh = new BackupStage(2, { awaits: true });
+  const sources = [{ directory: 'n2', disk: world.createPorts('n2').disk }];
+  salvageLogs({ sources, disk: fresh.ports.disk, directory: 'saved', nowMs: 0, onProgress: () => {} });
+  t.like(await fresh.restore({ target: fresh.directory }), { written: 3 });
+  t.deepEqual(await fresh.settle(readTenants(fresh.db)), saved);
+});

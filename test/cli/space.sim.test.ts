@@ -1,0 +1,60 @@
+import { all, staged } from '../client/support/staged.js';
+import { application } from './sim-application.js';
+
+staged('the commands for keys work in a space, and show it in the main store', {}, async (t, stage) => {
+  const { db, memdb } = await application(stage, 'shop');
+  const run = async (line: string): Promise<string> => {
+    const { code, text } = await memdb(line.split(' '));
+    return `${code} ${text}`;
+  };
+  t.is(await run('set plan pro --space acme'), '0 stored\n');
+  t.is(await run('cas seats 5 --absent --space acme'), '0 applied\n');
+  t.is(await run('redis hset acme name Ada --space acme'), '0 1\n');
+  t.deepEqual([await db.space('acme').get('seats'), await all(db.keys())], ['5', ['acme']]);
+  t.is(await run('get plan --space acme'), '0 pro');
+  t.is(await run('contains plan --space other'), '3 false\n');
+  t.regex(
+    await run('get acme --space acme'),
+    /^0 hash of 1 element\n {2}"name": "Ada"\n.*memdb redis --app shop --space acme HSCAN/s,
+  );
+  t.is(await run('keys --space acme'), '0 acme\nplan\nseats\n');
+  t.is(await run('keys --space acme --reverse --limit 1'), '0 seats\n');
+  t.regex(await run('keys --space acme --long --prefix pl'), /^0 string +3 ?B .* "plan"\n$/);
+
+  t.is(
+    await run('get acme'),
+    '0 space of 3 keys\n  "acme"\n  "plan"\n  "seats"\nList its keys: memdb keys --app shop --space acme\n',
+  );
+  t.regex(await run('keys --long'), /^0 space +\d+ ?B +3 +- +"acme"\n/);
+  for (const line of ['set acme v', 'delete acme']) t.regex(await run(line), /^1 .*space/);
+  t.regex(await run('redis flushall --space acme'), /^1 /);
+  for (const line of ['get plan --space=', 'get plan --space acme --database 1']) t.regex(await run(line), /^2 /);
+
+  t.is(await run('delete plan --space acme'), '0 deleted\n');
+  t.regex(
+    await run('delete --prefix se --space acme --yes'),
+    /^0 deleted 1 key with the prefix "se" in the space "acme"/,
+  );
+  t.deepEqual(await all(db.space('acme').keys()), ['acme']);
+  t.regex(await run('delete --prefix ac --yes'), /^0 deleted 1 key/);
+  t.deepEqual(await all(db.keys()), []);
+});
+
+staged('memdb space lists, sizes, expires and drops spaces', {}, async (t, stage) => {
+  const { db, memdb } = await application(stage, 'shop');
+  const run = (line: string) => memdb(['space', ...line.split(' ')]);
+  for (const name of ['t:b', 't:a', 'u']) await db.space(name).set('plan', 'pro');
+  await db.set('t:plain', 'v');
+  t.like(await run('list --prefix t:'), { code: 0, text: 't:a\nt:b\n' });
+  t.deepEqual(JSON.parse((await run('list --limit 1 --json')).text), { spaces: ['t:a'], count: 1, complete: false });
+  t.like(await run('expire u --ttl 1h'), { code: 0 });
+  const [size, expiresAt] = [await db.space('u').size(), (await db.space('u').expiresAt())?.toISOString()];
+  t.deepEqual(JSON.parse((await run('size u --json')).text), { space: 'u', found: true, ...size, expiresAt });
+  t.like(await run('expire u --never'), { code: 0 });
+  t.regex((await run('size u')).text, /^1 key, \d+ ?B\n$/);
+  t.regex((await run('drop u')).text, /add --yes/);
+  t.like(await run('drop u --yes'), { code: 0, text: 'dropped\n' });
+  for (const line of ['drop u --yes', 'size u', 'expire u --ttl 1s']) t.like(await run(line), { code: 3 });
+  t.like(await run('drop t:plain --yes'), { code: 1 });
+  t.deepEqual((await all(db.keys())).sort(), ['t:a', 't:b', 't:plain']);
+});

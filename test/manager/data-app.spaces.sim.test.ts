@@ -1,0 +1,132 @@
+import type { BackupStage } from '../backup/backup-stage.js';
+import { all, staged } from '../client/support/staged.js';
+import { managerApp } from '../harness/support/manager-app.js';
+
+const base64 = (text: string): string => Buffer.from(text).toString('base64');
+
+function managerOf({ db }: BackupStage) {
+  const app = managerApp(db);
+  const ask = async (request: string, body?: unknown, headers: Record<string, string> = {}) => {
+    const [method, path] = request.split(' ');
+    const sent = typeof body === 'string' || body === undefined ? body : JSON.stringify(body);
+    const response = await app.ask(method, path, sent, { 'Content-Type': 'application/json', ...headers });
+    const text = await response.text();
+    return { status: response.status, text, json: () => JSON.parse(text), etag: response.headers.get('ETag') ?? '' };
+  };
+  /** Texts stand for their bytes, unless they are a cursor or a time. */
+  const call = async (method: string, fields: Record<string, unknown>) => {
+    const encode = (name: string, value: unknown) =>
+      typeof value === 'string' && !/cursor|ttl/.test(name) ? base64(value) : value;
+    return (await ask(`POST /memdb.v1.KeyValue/${method}`, JSON.stringify(fields, encode))).json();
+  };
+  return { app, ask, call };
+}
+
+staged('the routes for keys work in a space, and leave the main store alone', {}, async (t, stage) => {
+  const [{ app, ask }, { db }] = [managerOf(stage), stage];
+  const acme = db.space('t/acme');
+  t.like(await ask('PUT /v1/kv/plan?space=t/acme&ttl=1h', 'pro'), { status: 204 });
+  const { text, etag } = await ask('GET /v1/kv/plan?space=t/acme');
+  t.is(text, 'pro');
+  t.like(await ask('PUT /v1/kv/plan?space=t/acme', 'max', { 'If-Match': etag }), { status: 204 });
+  t.like(await ask('PUT /v1/kv/plan?space=t/acme', 'old', { 'If-Match': etag }), { status: 412 });
+  t.like(await ask('POST /v1/kv/seats/add?space=t/acme', { amount: 5 }), { text: '5' });
+  const operations = [
+    { do: 'set', key: 'owner', value: 'Ada' },
+    { do: 'get', key: 'plan' },
+  ];
+  t.is((await ask('POST /v1/batch?space=t/acme', { operations })).json().results[1].value, 'max');
+  t.deepEqual((await ask('GET /v1/kv?space=t/acme')).json().keys, ['owner', 'plan', 'seats']);
+  const page = (await ask('GET /v1/range?space=t/acme&limit=2')).json();
+  t.deepEqual((await ask(`GET /v1/range?space=t/acme&cursor=${page.cursor}`)).json().rows, [
+    { key: 'seats', value: '5' },
+  ]);
+  t.like(await ask('DELETE /v1/kv/owner?space=t/acme'), { status: 204 });
+  t.like(await ask(`GET /v1/kv/cGxhbg?space=${Buffer.from('t/acme').toString('base64url')}&encoding=base64url`), {
+    text: 'max',
+  });
+  t.deepEqual([await all(acme.keys()), await all(db.keys())], [['plan', 'seats'], ['t/acme']]);
+
+  const events = (await app.ask('GET', '/v1/watch?space=t/acme&key=plan')).body ?? [];
+  let watched = '';
+  for await (const chunk of events) {
+    watched += Buffer.from(chunk);
+    if (watched.includes('event: synced')) break;
+  }
+  t.deepEqual(watched.match(/"value":"\w+"/g), ['"value":"max"']);
+
+  for (const request of ['GET /v1/kv/t/acme', 'DELETE /v1/kv/t/acme'])
+    t.is((await ask(request)).json().code, 'wrong-type');
+  for (const request of ['GET /v1/kv/plan?space=', 'GET /v1/quorum/plan?space=a', 'GET /v1/counters/c?space=a'])
+    t.like(await ask(request), { status: 400 }, request);
+});
+
+staged('Redis commands and transactions over HTTP run in a space, and reach no database', {}, async (t, stage) => {
+  const [{ ask }, { db }] = [managerOf(stage), stage];
+  await db.atomic().set('kept', 'v');
+  t.deepEqual((await ask('POST /?space=acme', ['MSET', 'from', 10, 'to', 0])).json(), { result: 'OK' });
+  const transfer = [
+    ['INCRBY', 'from', -5],
+    ['INCRBY', 'to', 5],
+  ];
+  t.deepEqual((await ask('POST /multi-exec?space=acme', transfer)).json(), [{ result: 5 }, { result: 5 }]);
+  const pipeline = [['HSET', 'h', 'f', 'v'], ['GET', 'h'], ['BLPOP', 'l', 1], ['FLUSHALL'], ['DBSIZE'], ['KEYS', 'k*']];
+  const replies = (await ask('POST /pipeline?space=acme', pipeline)).json();
+  t.deepEqual(
+    replies.map(({ result, error }: { result: unknown; error?: string }) => result ?? error?.split(' ')[0]),
+    [1, 'WRONGTYPE', 'ERR', 'ERR', 3, []],
+  );
+  t.like(
+    await ask('POST /multi-exec?space=acme', [
+      ['SET', 'from', 0],
+      ['PUBLISH', 'c', 'm'],
+    ]),
+    { status: 400 },
+  );
+  t.like(await ask('POST /16?space=acme', ['SET', 'a', 1]), { status: 400 });
+  t.deepEqual([await db.space('acme').get('from'), await all(db.atomic().keys())], ['5', ['kept']]);
+});
+
+staged('spaces are listed, sized, expired and dropped over HTTP', {}, async (t, stage) => {
+  const [{ ask }, { db }] = [managerOf(stage), stage];
+  for (const name of ['t/a', 't/b', 'u']) await db.space(name).set('plan', 'pro');
+  await db.set('t/plain', 'v');
+  t.deepEqual((await ask('GET /v1/spaces?prefix=t/')).json(), {
+    spaces: ['t/a', 't/b'],
+    spacesBase64url: [],
+    cursor: null,
+  });
+  t.like(await ask('POST /v1/spaces/t/a/expire', { ttl: '1h' }), { status: 204 });
+  const [size, expiresAt] = [await db.space('t/a').size(), (await db.space('t/a').expiresAt())?.toISOString()];
+  t.deepEqual((await ask('GET /v1/spaces/t/a')).json(), { ...size, expiresAt });
+  await ask('POST /v1/spaces/t/a/expire', {});
+  t.is(await db.space('t/a').expiresAt(), undefined);
+  t.like(await ask('DELETE /v1/spaces/t/a', undefined, { 'If-Match': '*' }), { status: 400 });
+  t.like(await ask('DELETE /v1/spaces/t/a'), { status: 204 });
+  for (const request of ['DELETE /v1/spaces/t/a', 'GET /v1/spaces/t/a']) t.like(await ask(request), { status: 404 });
+  t.is((await ask('DELETE /v1/spaces/t/plain')).json().code, 'wrong-type');
+});
+
+staged('gRPC calls work in a space and on it', {}, async (t, stage) => {
+  const [{ call }, { db }, space] = [managerOf(stage), stage, 'acme'];
+  await call('Set', { space, key: 'plan', value: 'pro' });
+  await call('SetMany', { entries: [{ space, key: 'owner', value: 'Ada' }] });
+  t.like(await call('Change', { space, key: 'plan', ifValue: 'pro', set: 'max' }), { applied: true });
+  t.deepEqual(await call('Add', { space, key: 'seats' }), { sum: '1' });
+  t.like(await call('Get', { space, key: 'plan' }), { value: base64('max') });
+  t.like((await call('GetMany', { space, keys: ['owner'] })).results[0], { found: { value: base64('Ada') } });
+  await call('Delete', { space, key: 'owner' });
+  t.deepEqual(await call('Scan', { space }), { keys: ['plan', 'seats'].map(base64) });
+  t.deepEqual(await call('Range', { space, start: 's' }), { rows: [{ key: base64('seats'), value: base64('1') }] });
+  t.like(await call('Set', { space: '', key: 'plan' }), { code: 'invalid_argument' });
+  t.deepEqual(await all(db.keys()), [space]);
+
+  t.deepEqual(await call('ListSpaces', {}), { names: [base64(space)] });
+  t.deepEqual(await call('ExpireSpace', { name: space, ttl: '60s' }), { found: true });
+  const { keys, expiresAt } = await call('GetSpace', { name: space });
+  t.deepEqual([keys, new Date(expiresAt)], ['2', await db.space(space).expiresAt()]);
+  t.deepEqual(
+    [await call('DropSpace', { name: space }), await call('DropSpace', { name: space })],
+    [{ found: true }, {}],
+  );
+});
