@@ -5,8 +5,8 @@ export type ErasureStep = (typeof ErasureStep)[keyof typeof ErasureStep];
 /**
  * - `idle`: no erasure has begun since the node started.
  * - `releasing`: live records still hold expired values, kept replies, or deleted keys of atomic databases.
- * - `released`: the node waits for its turn to rewrite its log.
- * - `partial`: it has rewritten its log, but its turn came before it had released everything, or an atomic database has changed its proposer before.
+ * - `released`: the node waits for its turn to rewrite its log. It is `releasing` again when it becomes the proposer of a further database.
+ * - `partial`: it has rewritten its log, but its turn came before it had released everything.
  * - `no-room`: it has given up, since its disk is too full.
  */
 export const ERASURE_PHASES = ['idle', 'releasing', 'released', 'rewriting', 'done', 'partial', 'no-room'] as const;

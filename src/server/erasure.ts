@@ -40,6 +40,7 @@ const META_NAME = 'erasure';
 /** By then each key that takes writes has dropped the replies and the journal from before. */
 const OUTLIVED_MS: number = 2 * DEDUPLICATION_ID_RETENTION_MS;
 const [SLOTS_PER_TICK, REMOVALS_PER_TICK] = [4096, 256];
+const LOOK_MS = 1000;
 /** The time between the turns of two nodes. The largest log is rewritten in a third of it. */
 const TURN_MS: number = 3_600_000;
 
@@ -55,7 +56,9 @@ export class Erasure {
   #unreached: number[] = [];
   #rewriteAtMs = 0;
   #isReleased = false;
-  #hasLostDatabase = false;
+  /** The hashes of the atomic databases that this node has erased, and when it looks for others again. */
+  readonly #erased: Set<number> = new Set();
+  #lookAtMs = 0;
   /** The schedule starts an erasure in each period after that of this time. */
   #lastMs: number | undefined;
 
@@ -69,7 +72,10 @@ export class Erasure {
 
   onRequest(step: number): ErasureReport {
     if (step === ErasureStep.release) this.#begin();
-    if (step === ErasureStep.rewrite) this.#rewriteAtMs = 0;
+    if (step === ErasureStep.report && this.#phase === 'released') this.#releaseNewDatabases();
+    if (step === ErasureStep.rewrite)
+      this.#rewriteAtMs =
+        this.#phase === 'released' ? 0 : Math.min(this.#rewriteAtMs, this.#options.turn.nowMs + OUTLIVED_MS);
     const left = this.#phase === 'releasing' ? this.#keysLeft : this.#options.store.erasure.bytesLeft;
     return { phase: this.#phase, left, unreached: this.#unreached, erasedUpToMs: this.#noted(1) || null };
   }
@@ -78,13 +84,14 @@ export class Erasure {
     const { turn, store, isCaughtUp } = this.#options;
     if (this.#phase === 'rewriting') {
       const outcome = store.erasure.step();
-      const isWhole = this.#isReleased && !this.#hasLostDatabase;
-      if (outcome !== 'rewriting') this.#end(outcome === 'done' && !isWhole ? 'partial' : outcome);
+      if (outcome !== 'rewriting') this.#end(outcome === 'done' && !this.#isReleased ? 'partial' : outcome);
       return;
     }
     // Until then its clock may be wrong, and it may hold values that the others have deleted.
     if (!isCaughtUp()) return;
     if (this.#isDue()) this.#begin();
+    if (this.#phase === 'released' && turn.nowMs >= this.#lookAtMs && turn.nowMs + OUTLIVED_MS < this.#rewriteAtMs)
+      this.#releaseNewDatabases();
     if (this.#phase === 'releasing' && this.#releasing?.next().done) this.#phase = 'released';
     if ((this.#phase !== 'releasing' && this.#phase !== 'released') || turn.nowMs < this.#rewriteAtMs) return;
     this.#isReleased = this.#phase === 'released';
@@ -116,7 +123,8 @@ export class Erasure {
     this.#lastMs = turn.wallMs;
     this.#rewriteAtMs = turn.nowMs + (1 + numbers.indexOf(self)) * turnMs;
     this.#unreached = [];
-    this.#releasing = this.#release();
+    this.#erased.clear();
+    this.#releasing = this.#release(false);
     this.#phase = 'releasing';
   }
 
@@ -134,7 +142,16 @@ export class Erasure {
     }
   }
 
-  *#release(): Generator<void, void> {
+  /** A database may come to this node from a proposer that had not erased it yet. */
+  #releaseNewDatabases(): void {
+    const { collections, turn } = this.#options;
+    this.#lookAtMs = turn.nowMs + LOOK_MS;
+    if (collections.databasesToErase(this.#began.wallMs, this.#erased).length === 0) return;
+    this.#releasing = this.#release(true);
+    this.#phase = 'releasing';
+  }
+
+  *#release(hasWalked: boolean): Generator<void, void> {
     const { store, collections, streams, reachable, turn, sets, self } = this.#options;
     const { wallMs, nowMs } = this.#began;
     let outlivedLsn = Number.POSITIVE_INFINITY;
@@ -144,22 +161,19 @@ export class Erasure {
       if (why !== undefined) found++;
       if (why !== undefined && removals < REMOVALS_PER_TICK && this.#letGo(segment, offset, why)) removals++;
     });
-    /** For each database that it has proposed for, whether that is erased. */
-    const erased = new Map<number, boolean>();
-    for (let isClean = false, databases = 1; !isClean || databases > 0; yield) {
+    const erased = this.#erased;
+    for (let isClean = hasWalked, databases = 1; !isClean || databases > 0; yield) {
       if (turn.nowMs - nowMs >= OUTLIVED_MS) outlivedLsn = Math.min(outlivedLsn, store.lastLsn);
-      const own = collections.databasesToErase(wallMs);
+      const own = collections.databasesToErase(wallMs, erased);
       // A checkpoint erases only the keys that were removed before it began.
       if (store.erasure.ofBuckets === 0 && own.every(({ hasExpired }) => !hasExpired))
         store.erasure.ofBuckets = ++this.#count;
-      for (const { hash, isErased } of own) erased.set(hash, isErased || erased.get(hash) === true);
-      databases = own.filter(({ hash }) => !erased.get(hash)).length;
+      for (const { hash, isErased } of own) if (isErased) erased.add(hash);
+      databases = own.filter(({ isErased }) => !isErased).length;
       removals = 0;
       if (!isClean && walk(SLOTS_PER_TICK)) [isClean, this.#keysLeft, found] = [found === 0, found + databases, 0];
     }
     store.erasure.ofBuckets = 0;
-    // The next proposer of such a database may have ended this phase before it got it.
-    this.#hasLostDatabase = [...erased].some(([hash, isErased]) => !isErased && collections.holdsDatabase(hash));
     // A replica that lags still has the values that this node has replaced.
     const { lastLsn } = store;
     const lags = (stream: OutgoingStream | undefined, member: number): boolean =>

@@ -146,4 +146,12 @@ export const DEFAULT_MUTANTS: readonly Mutant[] = [
     find: 'first.startsWith(separator)',
     replace: 'true',
   },
+  {
+    name: 'moved-database-is-not-erased',
+    why: 'An erasure misses a database that goes to a node which has released its own.',
+    test: 'test/server/erasure.sim.test.ts',
+    file: 'dist/src/server/erasure.js',
+    find: 'this.#erased).length === 0',
+    replace: 'this.#erased).length >= 0',
+  },
 ];

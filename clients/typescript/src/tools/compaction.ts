@@ -70,8 +70,14 @@ export async function finishCompaction(
       onProgress([...nodes.values()]);
     }
   };
-  await askUntilNone(() => inPhase('releasing'), ErasureStep.report);
-  await pause(SETTLE_MS);
+  // An atomic database may have gone to a node that had released its own, so all must be ready at the same time.
+  for (let isSettled = false; !isSettled; ) {
+    await askUntilNone(() => inPhase('releasing'), ErasureStep.report);
+    await pause(SETTLE_MS);
+    const answers = await askForErasure(options, inPhase('released'), ErasureStep.report);
+    for (const answer of answers) nodes.set(answer.node, answer);
+    isSettled = answers.every(({ phase }) => phase !== 'releasing');
+  }
   for (const node of nodes.keys())
     await askUntilNone(
       () => inPhase('releasing', 'released', 'rewriting').filter((one) => one === node),

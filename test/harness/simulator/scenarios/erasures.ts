@@ -134,7 +134,7 @@ class Run extends ClientRun {
     const begun = await this.settle(options.client.ready().then(() => beginCompaction(options)));
     const nodes = await this.settle(finishCompaction(begun, { ...options, onProgress }));
     const named = nodes.filter(({ phase }) => phase !== 'done').map(({ node }) => this.#cluster.nameOf(node));
-    if ((trouble === 'faults' || trouble === 'hand-overs') && named.length > 0) return this.begin('named-nodes');
+    if (trouble === 'faults' && named.length > 0) return this.begin('named-nodes');
     if (`${named}` !== (trouble === 'dead-node' ? 'n3' : '')) this.fail(`it ends with ${JSON.stringify(nodes)}`);
     this.#requireErased(this.#cluster.names.filter((name) => !named.includes(name)));
   }
