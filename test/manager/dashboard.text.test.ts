@@ -1,3 +1,4 @@
+import { keyOf } from '@memdb/client';
 import test from 'ava';
 import fc from 'fast-check';
 import { dashboardModule } from '../harness/support/dashboard-module.js';
@@ -9,14 +10,39 @@ test('the dashboard shows stored text verbatim but escapes control characters', 
   t.is(showText('\u009b31m\0'), '\\u009b31m\\u0000');
 });
 
-test('the dashboard builds a valid path for keys such as ".", ".." and "__proto__"', async (t) => {
-  type KeyPath = (name: string, isBase64url: boolean, action?: string) => string;
-  const { keyPath } = await dashboardModule<{ keyPath: KeyPath }>('api.ts');
-  for (const name of ['constructor', 'toString', '__proto__']) t.is(keyPath(name, false), `/keys/${name}`);
-  t.is(keyPath('user:1', false, '/cas'), '/keys/user%3A1/cas');
-  t.is(keyPath('.', false), '/keys/Lg?encoding=base64url');
-  t.is(keyPath('..', false, '/cas'), '/keys/Li4/cas?encoding=base64url');
-  t.is(keyPath('_w', true), '/keys/_w?encoding=base64url');
+test('the name that the dashboard shows for a key with parts finds that key, and makes it', async (t) => {
+  type Names = Record<'showName' | 'nameOfTyped', (name: string) => string> & { spellingsOf(text: string): string[] };
+  const { showName, nameOfTyped, spellingsOf } = await dashboardModule<Names>('key-names.ts');
+  const bytesOf = (text: string): string => Buffer.from(text).toString('latin1');
+  const unit = fc.constantFrom(...'ab07-:;#%" \\›*\n\u202eé');
+  const date = fc.date({ min: new Date(0), max: new Date('9999'), noInvalidDate: true });
+  const part = fc.oneof(
+    fc.string({ unit, maxLength: 4 }),
+    fc.integer(),
+    date,
+    date.map((one) => one.toISOString()),
+  );
+  fc.assert(
+    fc.property(fc.constantFrom('', 'shop:'), fc.array(part, { minLength: 2, maxLength: 4 }), (lead, parts) => {
+      const name = bytesOf(lead + keyOf(...parts));
+      t.is(nameOfTyped(showName(name)), name);
+      t.true(spellingsOf(bytesOf(showName(name))).some((prefix) => name.startsWith(prefix)));
+    }),
+  );
+  t.deepEqual(spellingsOf('user:42*'), ['user:42', 'user#:#b42', 'user#:42', 'user:#b42']);
+  for (const plain of ['user:42', '#b42', 'a%20b', 'no#:%zz']) t.is(showName(plain), plain);
+  t.deepEqual(spellingsOf('bin\xff:1'), ['bin\xff:1']);
+});
+
+test('an edit in the dashboard keeps the line ends before and after it', async (t) => {
+  type WithEdit = (stored: string, typed: string, newLineEnd: string) => string;
+  const { withEdit } = await dashboardModule<{ withEdit: WithEdit }>('line-ends.ts');
+  const stored = 'a\r\nb\nc\rd\r\n';
+  t.is(withEdit(stored, 'a\nb\nc\nd\n', '\n'), stored);
+  t.is(withEdit(stored, 'a\nbX\nYc\nd\n', '\n'), 'a\r\nbX\nYc\rd\r\n');
+  t.is(withEdit(stored, 'a\nX\nb\nc\nd\n', '\r\n'), 'a\r\nX\r\nb\nc\rd\r\n');
+  t.is(withEdit('a\rb\nc', 'a\n\nc', '\n'), 'a\r\r\nc');
+  t.is(withEdit(stored, 'c\nd\n', '\n'), 'c\rd\r\n');
 });
 
 test('the dashboard indents JSON without changing any of its tokens', async (t) => {

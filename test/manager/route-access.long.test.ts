@@ -60,6 +60,9 @@ const ROUTES: Readonly<Record<string, Row>> = {
   getCounter: ['own', `GET /api/v1/counters/count?${APP}`, /"value":"7"/],
   addToCounter: ['own', `POST /api/v1/counters/count/add?${APP}`, /"added":"1"/, { amount: '1' }],
 
+  readClusterTreeLevel: 'closed',
+  listCounters: 'closed',
+  listLocks: 'closed',
   getCluster: 'closed',
   getRing: 'closed',
   getMetricsSummary: 'closed',

@@ -94,22 +94,6 @@ export async function send<Answer>(method: string, path: string, options: SendOp
   throw new ApiFailure(status, answer.detail);
 }
 
-/** The path of a key in the API. */
-export function keyPath(name: string, isBase64url: boolean, action = ''): string {
-  return namePath('/keys', name, isBase64url, action);
-}
-
-export function prefixPath(prefix: string, isBase64url: boolean): string {
-  return namePath('/prefixes', prefix, isBase64url, '');
-}
-
-/** The names `.` and `..` go in base64url like binary ones, since URLs resolve them. */
-function namePath(folder: string, name: string, isBase64url: boolean, action: string): string {
-  const isDots = !isBase64url && (name === '.' || name === '..');
-  const path = `${folder}/${encodeURIComponent(isDots ? base64urlOf(btoa(name)) : name)}${action}`;
-  return isBase64url || isDots ? `${path}?encoding=base64url` : path;
-}
-
 export type QueryOptions = Readonly<Record<string, string | number | null | undefined>>;
 
 /** Appends the options that have a value to a path, which may have some already. */

@@ -20,7 +20,6 @@ import type {
   casResultSchema,
   clusterSchema,
   conflictsSchema,
-  counterSchema,
   eventSchema,
   explanationSchema,
   limitSchema,
@@ -43,7 +42,6 @@ export type ClusterEvent = (typeof eventSchema)['_output'];
 export type Explanation = (typeof explanationSchema)['_output'];
 export type Conflicts = (typeof conflictsSchema)['_output'];
 export type Comparison = (typeof casResultSchema)['_output'];
-export type CounterDocument = (typeof counterSchema)['_output'];
 export type Activity = (typeof activitySchema)['_output'];
 export type Connections = (typeof connectionsSchema)['_output'];
 export type SlowRequests = (typeof slowRequestsSchema)['_output'];

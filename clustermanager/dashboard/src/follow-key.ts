@@ -1,5 +1,4 @@
-import { base64urlOf, storedToken } from './api.js';
-import { byteTextOf } from './byte-text.js';
+import { storedToken } from './api.js';
 
 export interface KeyListener {
   /** The key may have changed. No further call comes before the promise has settled. */
@@ -9,21 +8,31 @@ export interface KeyListener {
 }
 
 const RETRY_MS = 2000;
+/** A watch sends something every ten seconds. A manager that hangs closes no connection. */
+const SILENCE_MS = 14_000;
 /** Minimum time between two updates of a key that changes constantly. */
 const SHOWN_EVERY_MS = 300;
 
-/** Follows a key with `/v1/watch`. Only while the page is visible, since all tabs share six connections to a server. */
-export function followKey(name: string, isBase64url: boolean, database: number, listener: KeyListener): () => void {
-  const query = new URLSearchParams({
-    key: database === 0 ? name : storedKeyInBase64url(name, isBase64url, database),
-    from: 'now',
-    collections: 'true',
-    ...(isBase64url || database !== 0 ? { encoding: 'base64url' } : {}),
-  });
+/**
+ * Follows a stored key, whose name is in base64url, with `/v1/watch`. Only while the page is visible, since all tabs share six
+ * connections to a server.
+ */
+export function followKey(key: string, listener: KeyListener): () => void {
+  const query = new URLSearchParams({ key, encoding: 'base64url', from: 'now', collections: 'true' });
   let stopper = new AbortController();
   const follow = async ({ signal }: AbortController): Promise<void> => {
     while (!signal.aborted) {
-      const why = await read(`v1/watch?${query}`, signal, listener).catch(() => 'The manager does not answer.');
+      const silence = new AbortController();
+      let timer: ReturnType<typeof setTimeout> | undefined;
+      const onSign = (): void => {
+        clearTimeout(timer);
+        timer = setTimeout(() => silence.abort(), SILENCE_MS);
+      };
+      onSign();
+      const why = await read(`v1/watch?${query}`, AbortSignal.any([signal, silence.signal]), listener, onSign).catch(
+        () => 'The manager does not answer.',
+      );
+      clearTimeout(timer);
       if (!signal.aborted) listener.onProblem(why);
       await pause(RETRY_MS);
     }
@@ -41,15 +50,8 @@ export function followKey(name: string, isBase64url: boolean, database: number, 
   };
 }
 
-/** A key of the databases 1 to 15 is stored with a prefix. All keys of an atomic database are stored under theirs. */
-function storedKeyInBase64url(name: string, isBase64url: boolean, database: number): string {
-  const bytesOfName = (): string =>
-    isBase64url ? atob(name.replaceAll('-', '+').replaceAll('_', '/')) : byteTextOf(name);
-  return base64urlOf(btoa(`\xffdb${String.fromCharCode(database)}${database < 16 ? bytesOfName() : ''}`));
-}
-
 /** Reads events and returns why they ended. Uses `fetch`, since an EventSource would put the admin token in its URL. */
-async function read(url: string, signal: AbortSignal, listener: KeyListener): Promise<string> {
+async function read(url: string, signal: AbortSignal, listener: KeyListener, onSign: () => void): Promise<string> {
   const response = await fetch(url, { headers: { Authorization: `Bearer ${storedToken()}` }, signal });
   if (!response.ok || response.body === null) return String((await response.json()).detail);
   listener.onProblem('');
@@ -67,6 +69,7 @@ async function read(url: string, signal: AbortSignal, listener: KeyListener): Pr
   };
   let before = '';
   for (let next = await reader.read(); !next.done; next = await reader.read()) {
+    onSign();
     const text = before + next.value;
     // `synced` counts too, since the key may have changed before it. `before` catches lines split between chunks.
     isDue ||= /\nevent: (put|delete|synced)\n/.test(text);

@@ -59,7 +59,9 @@ export function showMoment(ms: number): string {
 
 /** When a key expires, from an ISO date or null. */
 export function showExpiry(expiresAt: string | null): string {
-  return expiresAt === null ? 'never' : `in ${showDuration(Date.parse(expiresAt) - Date.now())}`;
+  if (expiresAt === null) return 'never';
+  const leftMs = Date.parse(expiresAt) - Date.now();
+  return leftMs < 1000 ? 'now' : `in ${showDuration(leftMs)}`;
 }
 
 /** An exact number with its noun: `1 key`, `1,000 keys`. */

@@ -5,6 +5,7 @@ import { ApplicationDashboard } from './components/application-dashboard.js';
 import { Dashboard } from './components/dashboard.js';
 import { Login } from './components/login.js';
 import { Logout } from './components/logout.js';
+import { keepFocus } from './keep-focus.js';
 import { Session } from './role.js';
 import { useTheme } from './theme.js';
 import '@fontsource-variable/inter/wght.css';
@@ -52,5 +53,6 @@ function App() {
   );
 }
 
+keepFocus();
 const root = document.getElementById('app');
 if (root !== null) render(<App />, root);

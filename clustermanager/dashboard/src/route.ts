@@ -4,92 +4,93 @@ import { byteTextOf, textOfBytes } from './byte-text.js';
 
 /** The keys that a view is about. */
 export interface KeyFilter {
+  /** As the user has typed it, in byte text. */
   readonly prefix: string;
-  readonly isBase64url: boolean;
   /** Undefined for all databases. */
   readonly database: number | undefined;
 }
 
 export const APPLICATION_TABS = ['keys', 'counters', 'locks', 'activity', 'connections'] as const;
 
-export interface ApplicationRoute {
-  readonly view: 'application';
-  readonly name: string;
+/** What the key browser shows. The names are byte text. */
+interface Selection {
   readonly tab?: (typeof APPLICATION_TABS)[number] | undefined;
-  /** A database of its Redis store; undefined for its main store. */
+  /** Undefined for the main store. */
   readonly database?: number | undefined;
-  /** The selected key, as byte text. */
+  /** The open space. */
+  readonly space?: string | undefined;
   readonly key?: string | undefined;
+  /** As the user has typed it. */
   readonly prefix?: string | undefined;
   readonly delimiter?: string | undefined;
 }
 
-/** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
-export type Route =
-  | ApplicationRoute
-  | { readonly view: 'cluster' | 'applications' | 'databases' | 'activity' | 'slow' | 'connections' }
-  | { readonly view: 'node'; readonly node: string }
-  | { readonly view: 'key'; readonly key: string; readonly isBase64url: boolean; readonly database: number }
-  | { readonly view: 'counter'; readonly name: string }
-  | ({ readonly view: 'browse' | 'memory' } & KeyFilter);
-
-/** View, name and options. A `?` in a name that was typed by hand belongs to the name. */
-const FRAGMENT = /^#\/(\w+)(?:\/(.+?))?(?:\?((?:encoding|database|prefix)=.*))?$/s;
-
-/** Parses a fragment such as `#/keys/user%3A1`. An unknown one shows the cluster. */
-function parseRoute(fragment: string): Route {
-  const [, application, rest = ''] = /^#\/applications\/([^?/]+)\/?(\?.*)?$/s.exec(fragment) ?? [];
-  if (application !== undefined) return parseApplicationRoute(decode(application), new URLSearchParams(rest));
-  const [, view, name = '', query = ''] = FRAGMENT.exec(fragment) ?? [];
-  const options = new URLSearchParams(query);
-  const isBase64url = options.get('encoding') === 'base64url';
-  const database = databaseOf(options);
-  const prefix = options.get('prefix') ?? '';
-  const text = decode(name);
-  if (view === 'browse') return { view, prefix, isBase64url, database: database ?? 0 };
-  if (view === 'memory') return { view, prefix, isBase64url, database };
-  if (
-    view === 'applications' ||
-    view === 'databases' ||
-    view === 'activity' ||
-    view === 'slow' ||
-    view === 'connections'
-  )
-    return { view };
-  if (text === '') return { view: 'cluster' };
-  if (view === 'nodes') return { view: 'node', node: text };
-  if (view === 'keys') return { view: 'key', key: text, isBase64url, database: database ?? 0 };
-  if (view === 'counters') return { view: 'counter', name: text };
-  return { view: 'cluster' };
+export interface ApplicationRoute extends Selection {
+  readonly view: 'application';
+  readonly name: string;
 }
 
-function parseApplicationRoute(name: string, options: URLSearchParams): ApplicationRoute {
-  const { tab, store, key, keyBytes, prefix, delimiter }: Partial<Record<string, string>> = Object.fromEntries(options);
+export interface KeysRoute extends Selection {
+  readonly view: 'keys';
+  readonly name?: undefined;
+}
+
+export type DataRoute = ApplicationRoute | KeysRoute;
+
+const PLAIN_VIEWS = ['applications', 'databases', 'activity', 'slow', 'connections'] as const;
+
+/** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
+export type Route =
+  | DataRoute
+  | { readonly view: 'cluster' | (typeof PLAIN_VIEWS)[number] }
+  | { readonly view: 'node'; readonly node: string }
+  | ({ readonly view: 'memory' } & KeyFilter);
+
+/** View, name and options. */
+const FRAGMENT = /^#\/(\w+)(?:\/([^?/]+))?\/?(\?.*)?$/s;
+
+/** Parses a fragment such as `#/keys?key=user%3A1`. An unknown one shows the cluster. */
+function parseRoute(fragment: string): Route {
+  const [, view, name, query] = FRAGMENT.exec(fragment) ?? [];
+  const selection = parseSelection(new URLSearchParams(query));
+  if (view === 'applications' && name !== undefined) return { ...selection, view: 'application', name: decode(name) };
+  if (view === 'nodes' && name !== undefined) return { view: 'node', node: decode(name) };
+  if (view === 'keys') return { ...selection, view, database: selection.database || undefined };
+  if (view === 'memory') return { view, prefix: selection.prefix ?? '', database: selection.database };
+  return { view: PLAIN_VIEWS.find((one) => one === view) ?? 'cluster' };
+}
+
+function parseSelection(options: URLSearchParams): Selection {
+  const { tab, store, database = '', delimiter }: Partial<Record<string, string>> = Object.fromEntries(options);
+  const nameOf = (option: string): string | undefined => {
+    const text = options.get(option);
+    return text === null ? options.get(`${option}Bytes`)?.replace(/[\u0100-\uffff]/g, '?') : byteTextOf(text);
+  };
   return {
-    view: 'application',
-    name,
     tab: APPLICATION_TABS.find((one) => one === tab),
-    database: databaseOf(options) ?? (store === 'redis' ? 0 : undefined),
-    key: key === undefined ? keyBytes?.replace(/[\u0100-\uffff]/g, '?') : byteTextOf(key),
-    prefix,
+    database: /^\d+$/.test(database) ? Number(database) : store === 'redis' ? 0 : undefined,
+    space: nameOf('space') || undefined,
+    key: nameOf('key'),
+    prefix: nameOf('prefix'),
     delimiter,
   };
 }
 
-function databaseOf(options: URLSearchParams): number | undefined {
-  return /^\d+$/.test(options.get('database') ?? '') ? Number(options.get('database')) : undefined;
+/** A name that is no text gets an option of its own. */
+function nameOption(option: string, name: string | undefined): QueryOptions {
+  const text = name && textOfBytes(name);
+  return text === undefined ? { [`${option}Bytes`]: name } : { [option]: text };
 }
 
-function addressOfApplication({ name, tab, database, key, prefix, delimiter }: ApplicationRoute): string {
-  const text = key && textOfBytes(key);
-  return withQuery(`#/applications/${name}`, {
+function selectionOptions({ tab, database, space, key, prefix, delimiter }: Selection): QueryOptions {
+  return {
     tab: tab === 'keys' ? undefined : tab,
-    store: database === undefined ? undefined : 'redis',
     database,
-    prefix: prefix || undefined,
+    ...nameOption('space', space),
+    ...nameOption('prefix', prefix || undefined),
     delimiter,
-    ...(text === undefined ? { keyBytes: key } : { key: text }),
-  });
+    ...nameOption('key', key),
+  };
 }
 
 /** The link to a route. It is only a fragment, and so works below any path. */
@@ -98,30 +99,15 @@ export function addressOf(route: Route): string {
     case 'cluster':
       return '#/';
     case 'application':
-      return addressOfApplication(route);
-    case 'applications':
-    case 'databases':
-    case 'activity':
-    case 'slow':
-    case 'connections':
-      return `#/${route.view}`;
-    case 'browse':
+      return withQuery(`#/applications/${route.name}`, selectionOptions(route));
+    case 'keys':
     case 'memory':
-      return withQuery(`#/${route.view}`, filterOptions(route));
+      return withQuery(`#/${route.view}`, selectionOptions(route));
     case 'node':
       return `#/nodes/${encodeURIComponent(route.node)}`;
-    case 'key': {
-      const options = filterOptions({ ...route, prefix: '', database: route.database || undefined });
-      return withQuery(`#/keys/${encodeURIComponent(route.key)}`, options);
-    }
-    case 'counter':
-      return `#/counters/${encodeURIComponent(route.name)}`;
+    default:
+      return `#/${route.view}`;
   }
-}
-
-/** A filter as the options of a link, or of a request to the API. */
-export function filterOptions({ prefix, isBase64url, database }: KeyFilter): QueryOptions {
-  return { database, prefix: prefix || undefined, encoding: isBase64url ? 'base64url' : undefined };
 }
 
 export function goTo(route: Route): void {

@@ -3,7 +3,7 @@ import type { ElementPage } from './documents.js';
 export type CollectionType = ElementPage['type'];
 export type Part = 'field' | 'value' | 'score';
 
-/** By the names that Redis's TYPE gives them. */
+/** By the names that the REST API gives them. */
 export const TYPE_NAMES: Readonly<Record<string, string>> = {
   string: 'String',
   hash: 'Hash',
@@ -11,7 +11,8 @@ export const TYPE_NAMES: Readonly<Record<string, string>> = {
   zset: 'Sorted set',
   list: 'List',
   stream: 'Stream',
-} satisfies Record<CollectionType | 'string', string>;
+  space: 'Space',
+} satisfies Record<CollectionType | 'string' | 'space', string>;
 
 /** The parts of an element of each type, with their labels. */
 export const PARTS: Readonly<Record<CollectionType, readonly (readonly [Part, string])[]>> = {

@@ -3,7 +3,7 @@ import { strictObjectSchema } from './exact-schema.js';
 import { missingSchema } from './inspection-schemas.js';
 import { keyFactsSchema, keyListQuery, keyListSchema, prefixOptions } from './key-browser-schemas.js';
 
-/** The requests and answers that list what an application has. */
+/** The requests and answers that list the keys, counters and locks of an application, or of the whole cluster. */
 
 const flag = z.enum(['true', 'false']).optional();
 const nameShape = keyFactsSchema.pick({ key: true, keyBase64: true }).shape;
@@ -16,12 +16,18 @@ export const treeQuery = strictObjectSchema({
     .optional()
     .describe('the text that ends a folder; a colon when absent, and empty for no folders'),
   reverse: flag.describe('true begins with the highest name'),
+  counts: flag.describe('true also counts the keys in the folders, as far as that is cheap'),
 });
 
 export const treeLevelSchema = z
   .object({
     rows: z
-      .array(keyFactsSchema.partial({ bytes: true, expiresAt: true }))
+      .array(
+        keyFactsSchema.partial({ bytes: true, expiresAt: true }).extend({
+          keys: z.number().int().optional().describe('of a folder that was counted, at any depth'),
+          hasMoreKeys: z.literal(true).optional().describe('the count has stopped there'),
+        }),
+      )
       .describe('a folder has the type folder. Keys lack size and expiry if their values take too long to read'),
     isBuilding: z.boolean().describe('the nodes are still building the index; ask again with the cursor'),
     cursor: keyListSchema.shape.cursor,

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { transformSync } from 'rolldown/utils';
+import { fileURLToPath } from 'node:url';
+import { build } from 'rolldown';
 
 const folder = new URL('../../../../clustermanager/dashboard/src/', import.meta.url);
 
-/** A module of the dashboard that imports nothing, as the browser gets it. */
+/** A module of the dashboard with all that it imports, as the browser gets it. */
 export async function dashboardModule<Exports>(name: string): Promise<Exports> {
-  const { code, errors } = transformSync(name, readFileSync(new URL(name, folder), 'utf8'));
-  if (errors.length > 0) throw errors[0];
-  return (await import(`data:text/javascript,${encodeURIComponent(code)}`)) as Exports;
+  const { output } = await build({ input: fileURLToPath(new URL(name, folder)), write: false });
+  return (await import(`data:text/javascript,${encodeURIComponent(output[0].code)}`)) as Exports;
 }
 
 /** The style sheet of the dashboard. */

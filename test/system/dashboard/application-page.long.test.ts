@@ -107,7 +107,7 @@ async function namesApplications({ t, stage, redis }: Scene): Promise<void> {
   const { prefixes } = (await api.call('GET', '/usage?application=shop&prefix=many')).body;
   t.deepEqual(prefixes.map(({ store, keys }: Document) => `${store} ${keys}`).sort(), ['main 130', 'redis 130']);
   await api.call('POST', '/applications/shop/rotate');
-  t.regex(JSON.stringify((await api.call('GET', '/events')).body), /asked for application-rotate \(shop\)/);
+  t.regex(JSON.stringify((await api.call('GET', '/events')).body), /issued a second secret for the application shop/);
   const rotated = await stage.connect('shop');
   await Promise.all([redis.strlen('one'), rotated.redis.llen('other')]);
   const { clients } = (await api.call('GET', '/activity?application=shop')).body;
@@ -189,7 +189,7 @@ async function edits(scene: Scene, page: Page): Promise<void> {
   await page.locator('button:focus', { hasText: 'Edit' }).waitFor();
   t.like(await db.getVersion(key), { value: 'typed', expiresAt });
   await press(page, 'Expiry…');
-  await page.getByLabel('Expires').selectOption('never');
+  await press(page, 'Never');
   await press(page, 'Set expiry');
   await page.getByRole('dialog').waitFor({ state: 'hidden' });
   t.is((await db.getVersion(key)).expiresAt, undefined);

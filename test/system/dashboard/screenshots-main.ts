@@ -12,8 +12,8 @@ const SHOP = '#/applications/shop';
 const VIEWS = [
   ['dashboard', '#/', '.ring'],
   ['application', `${SHOP}?key=order:7:0002`, '.json'],
-  ['application-tree', `${SHOP}?store=redis&delimiter=`, '.type-badge'],
-  ['application-hash', `${SHOP}?store=redis&key=queue:mail:41`, '.elements td'],
+  ['application-tree', `${SHOP}?database=0&delimiter=`, '.type-badge'],
+  ['application-hash', `${SHOP}?database=0&key=queue:mail:41`, '.elements td'],
   ...['counters', 'locks', 'activity', 'connections'].map(
     (tab) => [`application-${tab}`, `${SHOP}?tab=${tab}`, 'td'] as const,
   ),

@@ -94,14 +94,14 @@ test('an application is made, used through every door, limited, restored and rem
     await page.getByLabel('Admin key').fill(credentialsOf(adminUrl));
     await page.keyboard.press('Enter');
     await page.getByText('shop/0').waitFor();
-    await page.getByRole('link', { name: 'Applications' }).click();
+    await page.getByRole('link', { name: 'Applications', exact: true }).click();
     await page.getByLabel('Create an application').click();
     await page.getByLabel('Name').fill('blog');
-    await page.getByLabel('Memory').fill('1MiB');
+    await page.getByLabel('Memory').fill('1');
     await page.getByRole('button', { name: 'Create', exact: true }).click();
     t.regex(await page.getByLabel('MEMDB_URL').inputValue(), /keyPrefix=blog:$/);
-    await page.getByLabel('Show shop').click();
-    await page.getByRole('button', { name: 'Show', exact: true }).click();
+    await page.getByRole('button', { name: 'Close' }).click();
+    await page.getByLabel('Finish rotating shop').click();
     await page.getByRole('cell', { name: 'forgotten' }).waitFor();
   } else t.log(`skipped: ${executablePath} is not installed`);
 

@@ -9,6 +9,7 @@ import { managerApp } from '../../harness/support/manager-app.js';
 import { RealNode, until } from '../../harness/support/real-node.js';
 import { TEST_KEYS } from '../../harness/support/test-keys.js';
 import { connectionAt } from '../../redis/support/connection.js';
+import { treeName } from '../dashboard/stage.js';
 
 /** Its path on Debian. */
 const executablePath = '/usr/bin/chromium';
@@ -63,7 +64,7 @@ test.serial('an administrator browses, edits and deletes keys on a phone, and cl
   await tab(page, 'Memory');
   await page.getByRole('link', { name: 'job:', exact: true }).click();
   await page.getByRole('link', { name: 'Browse these keys' }).click();
-  await page.getByRole('link', { name: 'job:1' }).click();
+  await treeName(page, 'job:1').click();
   await shows(t, page, MARKUP);
   await press(page, 'Edit');
   await page.getByLabel('Value').fill('edited');
@@ -74,18 +75,16 @@ test.serial('an administrator browses, edits and deletes keys on a phone, and cl
   await shows(t, page, 'Hash of 2 elements');
 
   await tab(page, 'Keys');
-  await page.getByRole('link', { name: 'db 16 (1)' }).click();
-  await shows(t, page, 'job:1');
-  await page.getByRole('link', { name: 'db 0 (3)' }).click();
-  await shows(t, page, 'user:2');
-  await page.getByLabel('Prefix').fill('user:');
-  await page.keyboard.press('Enter');
-  await shows(t, page, '2 keys');
-  await press(page, 'Delete prefix…');
+  await page.getByLabel('Store').selectOption('Database 16 (1 key)');
+  await shows(t, page, 'job:');
+  await page.getByLabel('Store').selectOption('Main store');
+  await treeName(page, 'user:').click();
+  await shows(t, page, MARKUP);
+  await page.keyboard.press('Delete');
   await shows(t, page, 'Found 2 keys.');
   t.is(await redis.ask('DBSIZE'), 3);
   await press(page, 'Delete 2 keys');
-  await shows(t, page, '0 keys');
+  await treeName(page, 'user:').waitFor({ state: 'hidden' });
   t.deepEqual(await redis.ask('KEYS *'), ['other']);
 
   await tab(page, 'Connections');
@@ -116,7 +115,7 @@ test.serial(
       t.is(await page.getByRole('alert').count(), 0);
     }
     t.is(await page.getByRole('link', { name: 'Keys' }).count(), 0);
-    await page.goto(`${page.url().split('#')[0]}#/keys/user%3A2`);
+    await page.goto(`${page.url().split('#')[0]}#/keys?key=user%3A2`);
     await shows(t, page, 'A viewer sees no values.');
   },
 );

@@ -48,11 +48,8 @@ test.serial(
     await row(page, 1, 'up').getByText(RELEASE).waitFor();
     await page.getByText(`format ${FORMAT_HIGHEST}`).waitFor();
 
-    await keepsExpiry(t, page);
-    await storeAndExplain(page);
-    await compareAndCount(t, page);
-    await goesBack(t, browser, page, adminUrl);
     await followsKey(t, page, await dev.connect());
+    await goesBack(t, browser, page, adminUrl);
     const victim = nodes.find(({ number }) => number === 3);
     await page.getByRole('button', { name: 'Kill node 3' }).click();
     const dialog = page.getByRole('dialog', { name: 'Kill node 3?' });
@@ -132,10 +129,10 @@ test.serial(
     await page.keyboard.press('Enter');
     for (const number of [1, 2, 3]) await row(page, number, 'up').waitFor();
 
-    const passed = await tabTo('Explain');
+    const passed = await tabTo('Operation');
     const actions = [1, 2, 3].flatMap((number) => ['Leave', 'Stop', 'Kill'].map((verb) => `${verb} node ${number}`));
     const header = ['Use the dark theme', 'Log out', 'Cluster', 'Keys', 'Connections'];
-    const wanted = [...header, ...actions, 'Operation', 'Keys', 'Counters', 'Key', 'Database', 'Explain'];
+    const wanted = [...header, 'Manage', ...actions, 'Operation'];
     t.deepEqual(
       passed.filter((name) => wanted.includes(name)),
       wanted,
@@ -163,33 +160,35 @@ test.serial(
     }
     t.true(nodes.every(({ pid }) => isAlive(pid ?? 0)));
 
-    await tabTo('Key');
-    await page.keyboard.type('user:1');
+    await page.getByRole('link', { name: 'Keys', exact: true }).press('Enter');
+    await page.getByText('No keys yet.').waitFor();
+    await tabTo('Add key');
     await page.keyboard.press('Enter');
-    await page.getByText('No replica that answered has ever held this key.').waitFor();
-    await tabTo('No value');
+    await page.getByRole('dialog').waitFor();
+    await page.keyboard.type('user:1\n');
+    await page.getByText('There is no such key in the main store.').waitFor();
+    await tabTo('New value');
     await page.keyboard.type('Ada');
     await tabTo('Store');
     await page.keyboard.press('Enter');
-    await page.getByText('Value, 3 bytes').waitFor();
-    await page.getByLabel('Key', { exact: true }).focus();
+    await page.locator('button:focus', { hasText: 'Edit' }).waitFor();
+    await tabTo('Explain');
+    await page.keyboard.press('Enter');
+    await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
+    await tabTo('Delete the key');
+    await page.keyboard.press('Enter');
+    await page.getByRole('dialog').getByText('It has 3 B.').waitFor();
     await tabTo('Delete');
     await page.keyboard.press('Enter');
-    await page.getByRole('dialog', { name: 'Delete user:1?' }).waitFor();
-    await tabTo('Delete');
+    await page.getByText('No keys yet.').waitFor();
+    await tabTo('Counters');
     await page.keyboard.press('Enter');
-    await page.getByText('No value', { exact: true }).waitFor();
-    await page.getByLabel('Key', { exact: true }).focus();
-    await page.keyboard.press('Shift+Tab');
-    t.is((await focused()).name, 'Counters');
-    await page.keyboard.press('Space');
-    await tabTo('Counter');
-    await page.keyboard.type('hits');
+    await page.getByText('0 counters').waitFor();
+    await tabTo('Add to a counter');
     await page.keyboard.press('Enter');
-    await page.locator('output', { hasText: /^0$/ }).waitFor();
-    await tabTo('Add');
-    await page.keyboard.press('Enter');
-    await page.locator('output', { hasText: /^1$/ }).waitFor();
+    await page.getByRole('dialog').waitFor();
+    await page.keyboard.type('hits\n');
+    await page.getByRole('row', { name: 'hits 1 never' }).waitFor();
 
     await page.getByRole('link', { name: 'MemDB' }).click();
     await health(page, 'Healthy').waitFor();
@@ -204,11 +203,11 @@ test.serial(
     t.deepEqual(
       tiles.map((text) => text.replace(/epoch.*/, '')),
       [
-        'Partitions with all replicas0 / 256256 without a quorum',
+        'HealthCritical0 of 3 nodes are up',
+        ...['Fullness', 'Operations / s', 'Failed / s'].map((label) => `${label}–no node answers`),
         'Nodes up0 / 3',
-        ...['Operations / s', 'Failed / s', 'Keys', 'Memory', 'Headroom', 'Conflicts'].map(
-          (label) => `${label}–no node answers`,
-        ),
+        'Partitions with all replicas0 / 256256 without a quorum',
+        ...['Keys', 'Conflicts'].map((label) => `${label}–no node answers`),
       ],
       'nothing is said about what nobody tells',
     );
@@ -256,122 +255,51 @@ function health(page: Page, text: string): ReturnType<Page['locator']> {
   return page.getByRole('banner').getByText(text, { exact: true });
 }
 
-/** Each key, counter and node has a URL, which works with Back and in another browser. */
+/** Each key and node has a URL, which works with Back and in another browser. */
 async function goesBack(t: ExecutionContext, browser: Browser, page: Page, adminUrl: string): Promise<void> {
-  t.true(page.url().endsWith('/#/counters/hits'));
-  await page.goBack();
-  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
-  await page.goBack();
-  await page.getByText('Value, 3 bytes').waitFor();
   const address = page.url();
-  t.true(address.endsWith('/#/keys/user%3A1'));
+  await page.getByText('Explain', { exact: true }).click();
+  await page.getByText('a majority, so every later round starts from it').waitFor();
   await page.getByRole('link', { name: 'node 2' }).click();
   await page.getByRole('heading', { name: 'Node 2' }).waitFor();
   const facts = await page.locator('.facts').textContent();
   for (const fact of ['Address127.0.0.1:', 'Version', 'Share of all replicas33.3 %'])
     t.true(facts?.includes(fact), fact);
   await page.goBack();
-  await page.getByText('Value, 3 bytes').waitFor();
-  await page.goBack();
-  await page.getByText('Value, 6 bytes').waitFor();
-  await page.goBack();
-  await row(page, 1, 'up').waitFor();
+  await page.getByText('Hash of 1 element').waitFor();
+  await page.getByRole('link', { name: 'MemDB' }).click();
 
   const other = await openPage(browser);
   await other.goto(address);
   await other.getByLabel('Admin key').fill(adminUrl);
   await other.keyboard.press('Enter');
-  await other.getByText('Value, 3 bytes').waitFor();
-  t.is(await other.locator('#value').inputValue(), 'Ada');
-  await other.getByRole('link', { name: 'MemDB' }).click();
-  await row(other, 1, 'up').waitFor();
+  await other.getByText('Hash of 1 element').waitFor();
   await other.close();
 }
 
 /** Writes by other clients appear automatically, but do not overwrite text that is being typed. */
 async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<void> {
-  await page.getByLabel('Key', { exact: true }).fill('live');
-  await page.keyboard.press('Enter');
-  await page.getByText('No value', { exact: true }).waitFor();
-  for (const value of ['one', 'seven']) {
-    await db.set('live', value);
-    await page.getByText(`Value, ${value.length} bytes`).waitFor();
+  const [value, field] = [page.getByRole('region', { name: 'Value', exact: true }), page.getByLabel('New value')];
+  await page.goto(`${page.url()}#/keys?key=live`);
+  await field.waitFor();
+  for (const text of ['one', 'seven']) {
+    await db.set('live', text);
+    await value.getByText(text).waitFor();
   }
   await db.delete('live');
-  await page.getByText('No value', { exact: true }).waitFor();
-  await page.locator('#value').fill('typed');
+  await field.fill('typed');
   await db.set('live', 'by another');
   await page.getByText('The key has changed since you began to edit it.').waitFor();
   await page.getByRole('button', { name: 'Store', exact: true }).click();
   await page.getByLabel('Current value').getByText('by another').waitFor();
-  t.deepEqual([await page.locator('#value').inputValue(), await db.get('live')], ['typed', 'by another']);
+  t.deepEqual([await field.inputValue(), await db.get('live')], ['typed', 'by another']);
   await page.getByRole('button', { name: 'Overwrite' }).click();
-  await page.getByText('Value, 5 bytes').waitFor();
-  await page.getByLabel('Key', { exact: true }).fill('cart');
-  await page.getByRole('button', { name: 'Explain' }).click();
-  await page.getByText('No value', { exact: true }).waitFor();
-  const words = ['HSET', 'cart', '<b>field</b>', 'name\u202Egnp.exe'].map((word) => Buffer.from(word));
-  await db.relayCommands('cart', [words], true);
-  await page.getByText('Hash of 1 element').waitFor();
+  await value.getByText('typed').waitFor();
+  await page.goto(page.url().replace(/live$/, 'cart'));
+  await field.waitFor();
+  await db.hash('cart').set('<b>field</b>', 'name\u202Egnp.exe');
+  await page.locator('.elements td').first().waitFor();
   t.deepEqual(await page.locator('.elements td.wide').allTextContents(), ['<b>field</b>', 'name\\u202egnp.exe']);
-  t.is(await page.getByRole('button', { name: 'Store', exact: true }).count(), 0);
-  await page.getByRole('link', { name: 'MemDB' }).click();
-}
-
-/** The expiry of a value is shown, and an edit keeps it by default. */
-async function keepsExpiry(t: ExecutionContext, page: Page): Promise<void> {
-  const store = page.getByRole('button', { name: 'Store', exact: true });
-  const kept = page.locator('#expiry option[value="keep"]');
-  await page.getByLabel('Key', { exact: true }).fill('session:9');
-  await page.keyboard.press('Enter');
-  await page.locator('#value').fill('first');
-  await page.getByLabel('Expires').selectOption('in an hour');
-  await store.click();
-  await kept.waitFor({ state: 'attached' });
-  await page.locator('#value').fill('second');
-  await store.click();
-  await page.getByText('Value, 6 bytes').waitFor();
-  t.regex((await kept.textContent()) ?? '', /, in (1 h 0|5\d) min$/);
-}
-
-async function storeAndExplain(page: Page): Promise<void> {
-  await page.getByLabel('Key', { exact: true }).fill('user:1');
-  await page.keyboard.press('Enter');
-  await page.getByText('No replica that answered has ever held this key.').waitFor();
-  await page.locator('#value').fill('Ada');
-  await page.getByRole('button', { name: 'Store', exact: true }).click();
-  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
-  await page.getByText('Value, 3 bytes').waitFor();
-}
-
-/** Switches to the counters, and types a name before the next frame is painted. Gives what the field holds afterwards. */
-const TYPE_COUNTER_AT_ONCE = `(async () => {
-  [...document.querySelectorAll('button')].find((button) => button.textContent === 'Counters').click();
-  await null;
-  const input = document.getElementById('counter');
-  input.value = 'hits';
-  input.dispatchEvent(new Event('input'));
-  for (const frame of [1, 2, 3]) await new Promise(requestAnimationFrame);
-  return input.value;
-})()`;
-
-/** Exercises the serial operations, including a compare-and-set that fails after a concurrent write. */
-async function compareAndCount(t: ExecutionContext, page: Page): Promise<void> {
-  await page.getByLabel('Key', { exact: true }).fill('lock');
-  await page.keyboard.press('Enter');
-  await page.getByText('No value', { exact: true }).waitFor();
-  await page.locator('#value').fill('mine');
-  await page.getByRole('button', { name: 'Store', exact: true }).click();
-  await page.getByText('a majority, so every later round starts from it', { exact: false }).waitFor();
-  await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
-  t.is(await page.evaluate(TYPE_COUNTER_AT_ONCE), 'hits');
-  await page.getByLabel('Counter', { exact: true }).press('Enter');
-  await page.locator('output', { hasText: /^0$/ }).waitFor();
-  await page.getByLabel('Amount').fill('5');
-  await page.getByRole('button', { name: 'Add', exact: true }).click();
-  await page.locator('output', { hasText: /^5$/ }).waitFor();
-  await page.getByRole('button', { name: 'Subtract' }).click();
-  await page.locator('output', { hasText: /^0$/ }).waitFor();
 }
 
 /**
@@ -498,7 +426,7 @@ async function showsLimit(
   await page.getByLabel('Admin key').fill(adminUrl);
   await page.keyboard.press('Enter');
   const tile = (label: string) => page.locator('.tile', { hasText: label });
-  await tile('Headroom').waitFor();
+  await tile('Fullness').waitFor();
   let keys = 0;
   const write = () =>
     resultsOf(
@@ -515,7 +443,7 @@ async function showsLimit(
   }
   await repeatUntilShown(write, tile('Failed / s').getByText('memory-full'));
   await health(page, 'Critical').waitFor();
-  await tile('Headroom').getByText('none').waitFor();
+  await tile('Fullness').locator('.tile-value.critical').waitFor();
   t.regex((await page.locator('.notice.critical').textContent()) ?? '', /max_entries \(10000\) is reached.* raise it/);
   for (const width of [1200, 760, 400]) {
     await page.setViewportSize({ width, height: 900 });
@@ -527,7 +455,7 @@ async function showsLimit(
 
 /** For each view: its URL fragment, and what shows that it has loaded. */
 const VIEWS = [
-  ['#/keys/user%3A1', 'Value, 3 bytes'],
+  ['#/keys?key=user%3A1', 'Ada'],
   ['#/nodes/3', 'Share of all replicas'],
   ['#/databases', 'allkeys-lru'],
   ['#/', 'Partitions with all replicas'],

@@ -13,6 +13,7 @@ import { ActivityTab, useLoadHistory } from './activity-tab.js';
 import { CountersTab } from './counters-tab.js';
 import { KeysTab } from './keys-tab.js';
 import { LocksTab } from './locks-tab.js';
+import { Tabs } from './parts.js';
 
 const REFRESH_MS = 1000;
 const CONNECTIONS_REFRESH_MS = 3000;
@@ -84,18 +85,10 @@ function Page({ route, theme, application }: PageProps & { readonly application:
         </p>
       )}
       <Figures application={application} activity={activity} />
-      <nav class="application-tabs" aria-label={`Views of ${name}`}>
-        {tabs.map((one) => (
-          <a
-            key={one}
-            href={addressOf({ ...route, tab: one, prefix: '' })}
-            aria-current={one === tab ? 'page' : undefined}
-          >
-            {one.replace(/^./, (first) => first.toUpperCase())}
-          </a>
-        ))}
-      </nav>
-      {tab === 'keys' && databases && <KeysTab route={route} application={application} databases={databases} />}
+      <Tabs label={`Views of ${name}`} route={route} tabs={tabs} current={tab} />
+      {tab === 'keys' && databases && (
+        <KeysTab route={route} application={application} databases={databases} usedBytes={application.usedBytes} />
+      )}
       {tab === 'counters' && <CountersTab route={route} />}
       {tab === 'locks' && <LocksTab route={route} />}
       {tab === 'activity' && <ActivityTab name={name} report={activity} history={history} theme={theme} />}

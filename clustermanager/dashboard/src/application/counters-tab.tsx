@@ -1,29 +1,53 @@
 import { useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
-import { byteTextOfKey } from '../byte-text.js';
+import { byteTextOfKey, textOfBytes } from '../byte-text.js';
+import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { type Column, DataTable } from '../components/data-table.js';
 import { Problem } from '../components/problem.js';
 import { Card, Pause } from '../components/report-card.js';
 import type { CounterList } from '../documents.js';
 import { showExpiry, showMoment, showNumberOf } from '../format.js';
-import { useReport } from '../report.js';
-import { type ApplicationRoute, goTo } from '../route.js';
+import { nameOfTyped, showName } from '../key-names.js';
+import { useRepeatablePost } from '../repeatable-call.js';
+import { type DataRoute, goTo } from '../route.js';
+import { useSearchReport } from '../search.js';
 import { PrefixSearch } from './parts.js';
-import { searchedPrefix, showName } from './store.js';
+import { pathOfListing } from './store.js';
+
+type Counter = CounterList['counters'][0];
 
 const REFRESH_MS = 1000;
 
-const COLUMNS: readonly Column<CounterList['counters'][0]>[] = [
+const COLUMNS: readonly Column<Counter>[] = [
   { label: 'Counter', kind: 'wide', cell: (counter) => <code>{showName(byteTextOfKey(counter))}</code> },
   { label: 'Value', kind: 'number', cell: ({ value }) => <strong>{BigInt(value).toLocaleString('en')}</strong> },
   { label: 'Expires', kind: 'number', cell: ({ expiresAt }) => showExpiry(expiresAt) },
 ];
 
-export function CountersTab({ route }: { readonly route: ApplicationRoute }) {
+export function CountersTab({ route }: { readonly route: DataRoute }) {
   const [isPaused, setIsPaused] = useState(false);
   const [searchProblem, setSearchProblem] = useState('');
-  const path = withQuery(`/applications/${route.name}/counters`, { prefix: searchedPrefix(route) });
-  const { answer, problem, reload } = useReport<CounterList>(path, isPaused ? undefined : REFRESH_MS);
+  /** The name that the open dialog begins with. */
+  const [adding, setAdding] = useState<string>();
+  const { answer, problem, reload, path } = useSearchReport<CounterList>(
+    route.prefix ?? '',
+    (prefix) => pathOfListing(route.name, 'counters', prefix),
+    ({ counters, searchedAtMs }) => counters.length === 0 && searchedAtMs !== null,
+    isPaused ? undefined : REFRESH_MS,
+  );
+  const actions: Column<Counter> = {
+    label: 'Actions',
+    kind: 'row-actions',
+    cell: (counter) => (
+      <button
+        type="button"
+        disabled={counter.keyBase64 !== undefined}
+        onClick={() => setAdding(byteTextOfKey(counter))}
+      >
+        Add…
+      </button>
+    ),
+  };
   const search = (): void => {
     setSearchProblem('');
     setIsPaused(false);
@@ -38,11 +62,69 @@ export function CountersTab({ route }: { readonly route: ApplicationRoute }) {
         <button type="button" onClick={search}>
           Find new counters
         </button>
+        <button type="button" onClick={() => setAdding('')}>
+          Add to a counter
+        </button>
       </div>
       <Problem text={problem || searchProblem} />
       <p class="muted">{answer && summaryOf(answer)}</p>
-      <DataTable columns={COLUMNS} rows={answer?.counters ?? []} idOf={byteTextOfKey} />
+      <DataTable columns={[...COLUMNS, actions]} rows={answer?.counters ?? []} idOf={byteTextOfKey} />
+      {adding === undefined ? null : (
+        <AddDialog
+          application={route.name}
+          listed={adding}
+          onAdded={adding === '' ? search : reload}
+          onClose={() => setAdding(undefined)}
+        />
+      )}
     </Card>
+  );
+}
+
+interface AddDialogProps {
+  readonly application: string | undefined;
+  /** Empty if the user names the counter. */
+  readonly listed: string;
+  readonly onAdded: () => void;
+  readonly onClose: () => void;
+}
+
+function AddDialog({ application, listed, onAdded, onClose }: AddDialogProps) {
+  const [typed, setTyped] = useState('');
+  const [amount, setAmount] = useState('1');
+  const post = useRepeatablePost();
+  const name = textOfBytes(listed || nameOfTyped(typed)) ?? '';
+  const add = (): Promise<void> =>
+    post(withQuery(`/counters/${encodeURIComponent(name)}/add`, { application }), { amount }).then(onAdded);
+  return (
+    <ConfirmDialog
+      title="Add to a counter"
+      action="Add"
+      tone="primary"
+      isReady={name !== '' && /^-?\d+$/.test(amount)}
+      onConfirm={add}
+      onClose={onClose}
+    >
+      {listed === '' ? (
+        <label class="field">
+          Name
+          <input
+            autocapitalize="none"
+            spellcheck={false}
+            value={typed}
+            onInput={(event) => setTyped(event.currentTarget.value)}
+          />
+        </label>
+      ) : (
+        <p class="why">
+          <code>{showName(listed)}</code>
+        </p>
+      )}
+      <label class="field">
+        Amount, negative to subtract
+        <input value={amount} onInput={(event) => setAmount(event.currentTarget.value)} />
+      </label>
+    </ConfirmDialog>
   );
 }
 

@@ -1,41 +1,54 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, messageOf } from '../api.js';
 import { CollectionElements } from '../components/collection-elements.js';
-import { ConfirmDialog } from '../components/confirm-dialog.js';
-import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from '../components/expiry-choice.js';
-import { TypeChoice } from '../components/key-entry.js';
 import { LockWarning } from '../components/lock-warning.js';
 import { Problem } from '../components/problem.js';
-import type { KeyContent } from '../documents.js';
-import { showBytes, showExpiry } from '../format.js';
-import { type ShownString, storeIfUnchanged } from '../store-value.js';
-import type { CollectionType } from '../value-types.js';
+import type { Comparison, KeyContent } from '../documents.js';
+import { showBytes, showExpiry, showNumberOf } from '../format.js';
+import { showName } from '../key-names.js';
+import { useOnExpiry } from '../on-expiry.js';
+import { useIsAdmin } from '../role.js';
+import { type CollectionType, TYPE_NAMES } from '../value-types.js';
+import { ExpiryDialog } from './expiry-dialog.js';
+import { KeyExplanation } from './key-explanation.js';
 import { IconButton, TypeBadge } from './parts.js';
-import { followInStore, pathOfKey, type Store, showName, storeName } from './store.js';
-import { StringValue } from './string-value.js';
+import { addressIn, followInStore, pathOfKey, type Store, storeName } from './store.js';
+import { type StoreValue, StringValue } from './string-value.js';
+
+const EXPIRY_CHECK_MS = 1000;
 
 interface KeyPanelProps {
   readonly store: Store;
   readonly name: string;
   /** The key is read again whenever this number changes. */
   readonly asked: number;
+  readonly onRead: (content: KeyContent) => void;
   readonly onChanged: () => void;
   readonly onDelete: (type: string) => void;
   readonly onClose: () => void;
 }
 
 /** Shows a key, follows its changes, and lets the user edit or create it. */
-export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: KeyPanelProps) {
+export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onClose }: KeyPanelProps) {
   const { content, problem, unfollowed, read } = useContent(store, name, asked);
-  const [newType, setNewType] = useState<CollectionType | 'string'>('string');
-  const [expiry, setExpiry] = useState<Expiry>();
+  useEffect(() => content && onRead(content), [content]);
+  const [newType, setNewType] = useState('string');
+  const [isExpiring, setIsExpiring] = useState(false);
+  const isAdmin = useIsAdmin();
   const changed = (): Promise<void> => read().then(onChanged);
-  const storeExpiry = (ttlMs: number | null): Promise<void> =>
-    call('PUT', pathOfKey(store, name, '/expiry'), { ttlMs }).then(changed);
-  const storeValue = async (value: string, shown: ShownString): Promise<KeyContent | undefined> => {
-    const isStored = await storeIfUnchanged(pathOfKey(store, name, '/cas'), shown, value, { keepExpiry: true });
+  const storeExpiry = async (ttlMs: number | null): Promise<void> => {
+    const { applied } = await call<{ applied: boolean }>('PUT', pathOfKey(store, name, '/expiry'), { ttlMs });
     await changed();
-    return isStored ? undefined : call<KeyContent>('GET', pathOfKey(store, name, '/content'));
+    if (!applied) throw new Error('No expiry was set, because the key has expired or was deleted.');
+  };
+  const storeValue: StoreValue = async (value, { value: shown, valueBase64 }) => {
+    const expected = (shown ?? valueBase64) === undefined ? null : { value: shown, valueBase64 };
+    const edit = { expected, next: { value }, keepExpiry: true };
+    const { applied } = await call<Comparison>('POST', pathOfKey(store, name, '/cas'), edit);
+    await changed();
+    const held = applied ? undefined : await call<KeyContent>('GET', pathOfKey(store, name, '/content'));
+    // The key has this very value if an earlier attempt has only lost its reply.
+    return held?.value === value && held.cut !== true ? undefined : held;
   };
   const isFound = content !== undefined && content.type !== 'none';
   const type = isFound ? content.type : newType;
@@ -49,10 +62,17 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
         <h2 tabIndex={-1}>
           <code>{showName(name)}</code>
         </h2>
-        {isFound ? <IconButton icon="delete" label="Delete the key" onClick={() => onDelete(type)} /> : null}
+        {isFound ? (
+          <IconButton
+            icon="delete"
+            label={type === 'space' ? 'Drop the space' : 'Delete the key'}
+            onClick={() => onDelete(type)}
+          />
+        ) : null}
         <IconButton icon="close" label="Close the key" onClick={onClose} />
       </div>
       <Problem text={problem} />
+      {problem !== '' && content !== undefined ? <p class="hint">What is shown is from before.</p> : null}
       {content?.isLock ? <LockWarning /> : null}
       {unfollowed === '' ? null : <p class="hint">Changes by others are not shown now. {unfollowed}</p>}
       {content === undefined ? null : isFound ? (
@@ -63,41 +83,64 @@ export function KeyPanel({ store, name, asked, onChanged, onDelete, onClose }: K
           <span class="muted lead" title={content.expiresAt ?? undefined}>
             Expires <strong>{showExpiry(content.expiresAt)}</strong>
           </span>
-          <button type="button" onClick={() => setExpiry(usualExpiry(content.expiresAt))}>
+          <button type="button" onClick={() => setIsExpiring(true)}>
             Expiry…
           </button>
         </div>
       ) : (
         <>
           <p class="muted">There is no such key in {storeName(store)}.</p>
-          <TypeChoice chosen={newType} onChoose={setNewType} />
+          <TypeChoice store={store} chosen={newType} onChoose={setNewType} />
         </>
       )}
       {content === undefined ? null : type === 'string' ? (
-        <StringValue content={content} onStore={storeValue} />
+        <StringValue address={addressIn(store, name)} name={name} content={content} onStore={storeValue} />
+      ) : type === 'space' ? (
+        <p>
+          {isFound ? `It has ${showNumberOf(content.elements ?? 0, 'key')}.` : 'Its first key creates it.'}{' '}
+          <a class="link" href={addressIn({ ...store, space: name })}>
+            Open the space
+          </a>
+        </p>
       ) : (
         <CollectionElements
           key={type}
           type={type as CollectionType}
           path={pathOfKey(store, name, '/elements')}
           version={isFound ? content : undefined}
+          onRead={read}
           onChanged={changed}
         />
       )}
-      {expiry === undefined ? null : (
-        <ConfirmDialog
-          title="Change the expiry"
-          action="Set expiry"
-          tone="primary"
-          isReady={expiry !== usualExpiry(content?.expiresAt)}
-          onConfirm={() => storeExpiry(expiryFields(expiry).ttlMs ?? null)}
-          onClose={() => setExpiry(undefined)}
-        >
-          <ExpiryChoice expiresAt={content?.expiresAt} chosen={expiry} onChoose={setExpiry} />
-          {content?.isLock ? <LockWarning /> : null}
-        </ConfirmDialog>
-      )}
+      {isAdmin && name !== '' ? <KeyExplanation store={store} name={name} version={content} /> : null}
+      {isExpiring && content !== undefined ? (
+        <ExpiryDialog content={content} onStore={storeExpiry} onClose={() => setIsExpiring(false)} />
+      ) : null}
     </section>
+  );
+}
+
+interface TypeChoiceProps {
+  readonly store: Store;
+  readonly chosen: string;
+  readonly onChoose: (type: string) => void;
+}
+
+function TypeChoice({ store, chosen, onChoose }: TypeChoiceProps) {
+  const isMainStore = store.database === undefined && store.space === undefined;
+  return (
+    <label class="tool-row">
+      Create as
+      <select value={chosen} onChange={(event) => onChoose(event.currentTarget.value)}>
+        {Object.entries(TYPE_NAMES).map(([type, label]) =>
+          type === 'space' && !isMainStore ? null : (
+            <option key={type} value={type}>
+              {label}
+            </option>
+          ),
+        )}
+      </select>
+    </label>
   );
 }
 
@@ -122,5 +165,6 @@ function useContent(store: Store, name: string, asked: number) {
   };
   useEffect(() => void read(), [asked]);
   useEffect(() => followInStore(store, name, { onChange: read, onProblem: setUnfollowed }), []);
+  useOnExpiry([content?.expiresAt], EXPIRY_CHECK_MS, () => void read());
   return { content, problem, unfollowed, read };
 }

@@ -1,50 +1,73 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { showBytes, showDuration, showIfKnown } from '../format.js';
+import { showBytes, showExpiry, showIfKnown, showMoment, showNumberOf } from '../format.js';
+import { showName } from '../key-names.js';
+import { useOnExpiry } from '../on-expiry.js';
 import { Icon, TypeBadge } from './parts.js';
-import { showName } from './store.js';
-import { type Level, type ReadPage, type TreeItem, TreeLevels, type TreeRow } from './tree-levels.js';
+import {
+  foldersOf,
+  type Level,
+  type ReadPage,
+  TOP,
+  type TreeItem,
+  TreeLevels,
+  type TreeRow,
+  withRoots,
+} from './tree-levels.js';
 
 const ROWS_PER_JUMP = 15;
+const EXPIRY_CHECK_MS = 5000;
 
 interface KeyTreeProps {
   readonly label: string;
-  /** It keeps the first `root`, `delimiter` and `read` that it is given. */
-  readonly root: string;
+  /** It keeps the first `roots`, `delimiter` and `read` that it is given. */
+  readonly roots: readonly string[];
   readonly delimiter: string;
   readonly read: ReadPage;
   readonly whenEmpty: string;
   readonly selected: string | undefined;
+  /** The selected key, once it has been read. */
+  readonly selectedRow: TreeRow | undefined;
   /** The open levels are read again whenever this number changes. */
   readonly asked: number;
-  readonly onSelect: (name: string) => void;
+  readonly onSelect: (row: TreeRow) => void;
+  /** The left arrow at the top level. */
+  readonly onLeave: () => void;
   readonly onDelete: (row: TreeRow) => void;
 }
 
 /** Folders and keys. It is one stop for the Tab key, and the arrows move within it. */
 export function KeyTree({
   label,
-  root,
+  roots,
   delimiter,
   read,
   whenEmpty,
   selected,
+  selectedRow,
   asked,
   onSelect,
+  onLeave,
   onDelete,
 }: KeyTreeProps) {
   const [, setVersion] = useState(0);
-  const [levels] = useState(() => new TreeLevels(root, read, () => setVersion((last) => last + 1)));
+  const [levels] = useState(() => new TreeLevels(withRoots(roots, read), () => setVersion((last) => last + 1)));
   const [activeId, setActiveId] = useState('');
   const tree = useRef<HTMLDivElement>(null);
   useEffect(() => levels.refresh(), [asked]);
-  useEffect(() => () => levels.close(root), []);
+  useEffect(() => () => levels.close(TOP), []);
+  const folders = selected === undefined ? undefined : foldersOf(selected, roots, delimiter);
   useEffect(() => {
     if (selected === undefined) return;
-    levels.reveal(selected, delimiter);
+    for (const folder of folders ?? []) levels.open(folder);
     setActiveId(`key ${selected}`);
   }, [selected]);
 
-  const items = levels.items();
+  const items = levels.items(folders && selectedRow && { folders, row: selectedRow });
+  useOnExpiry(
+    items.map(({ row }) => row?.expiresAt),
+    EXPIRY_CHECK_MS,
+    () => levels.refresh(),
+  );
   const found = items.findIndex(({ id }) => id === activeId);
   // When the active line goes, the one that takes its place is active.
   const lastActive = useRef(0);
@@ -56,7 +79,7 @@ export function KeyTree({
   const activate = ({ id, row, parent, isOpen }: TreeItem): void => {
     setActiveId(id);
     if (row === undefined) levels.extend(parent);
-    else if (isOpen === undefined) onSelect(row.name);
+    else if (isOpen === undefined) onSelect(row);
     else if (isOpen) levels.close(row.name);
     else levels.open(row.name);
   };
@@ -68,7 +91,8 @@ export function KeyTree({
     Home: () => moveTo(0),
     End: () => moveTo(items.length),
     ArrowRight: (item) => (item.isOpen ? moveTo(active + 1) : activate(item)),
-    ArrowLeft: (item) => (item.isOpen ? activate(item) : setActiveId(`folder ${item.parent}`)),
+    ArrowLeft: (item) =>
+      item.isOpen ? activate(item) : item.depth === 0 ? onLeave() : setActiveId(`folder ${item.parent}`),
     Enter: activate,
     ' ': activate,
     Backspace: ({ row }) => row && onDelete(row),
@@ -87,45 +111,49 @@ export function KeyTree({
     else if (item !== undefined) activate(item);
   };
   return (
-    <div
-      ref={tree}
-      class="tree"
-      role="tree"
-      tabIndex={0}
-      aria-label={label}
-      aria-activedescendant={`tree-item-${active}`}
-      onKeyDown={onKeyDown}
-      onClick={onClick}
-    >
-      {items.map(({ id, depth, parent, level, row, isOpen }, at) => (
-        <div
-          key={id}
-          id={`tree-item-${at}`}
-          data-at={at}
-          class={at === active ? 'tree-item active' : 'tree-item'}
-          style={{ '--depth': depth }}
-          role="treeitem"
-          tabIndex={-1}
-          aria-level={depth + 1}
-          aria-expanded={isOpen}
-          aria-selected={selected !== undefined && id === `key ${selected}`}
-        >
-          {row === undefined ? (
-            <LevelEnd level={level} prefix={parent} whenEmpty={whenEmpty} />
-          ) : (
-            <Row row={row} hidden={depth === 0 ? 0 : parent.length} />
-          )}
-        </div>
-      ))}
-    </div>
+    <>
+      <div
+        ref={tree}
+        class="tree"
+        role="tree"
+        tabIndex={0}
+        aria-label={label}
+        aria-activedescendant={`tree-item-${active}`}
+        onKeyDown={onKeyDown}
+        onClick={onClick}
+      >
+        {items.map(({ id, depth, parent, level, row, isOpen }, at) => (
+          <div
+            key={id}
+            id={`tree-item-${at}`}
+            data-at={at}
+            class={at === active ? 'tree-item active' : 'tree-item'}
+            style={{ '--depth': depth }}
+            role="treeitem"
+            tabIndex={-1}
+            aria-level={depth + 1}
+            aria-expanded={isOpen}
+            aria-selected={selected !== undefined && id === `key ${selected}`}
+          >
+            {row === undefined ? (
+              <LevelEnd level={level} prefix={parent} whenEmpty={whenEmpty} />
+            ) : (
+              <Row row={row} hidden={parent.length} />
+            )}
+          </div>
+        ))}
+      </div>
+      <p class="hint tree-time">Listed at {showMoment(levels.refreshedAtMs)}</p>
+    </>
   );
 }
 
 /** The first `hidden` bytes of its name are shown by the folders above it. */
-function Row({ row: { name, type, bytes, expiresAt }, hidden }: { readonly row: TreeRow; readonly hidden: number }) {
+function Row({ row, hidden }: { readonly row: TreeRow; readonly hidden: number }) {
+  const { name, type, bytes, elements, expiresAt, keys, hasMoreKeys } = row;
   const label = (
     <code class="tree-name" title={showName(name)}>
-      {showName(name.slice(hidden) || name) || <i>empty name</i>}
+      {showName(name, hidden < name.length ? hidden : 0) || <i>empty name</i>}
     </code>
   );
   if (type === 'folder')
@@ -134,6 +162,12 @@ function Row({ row: { name, type, bytes, expiresAt }, hidden }: { readonly row: 
         <span class="twist" />
         <Icon name="folder" />
         {label}
+        {keys === undefined ? null : (
+          <span class="tree-fact">
+            {hasMoreKeys ? 'over ' : ''}
+            {showNumberOf(keys, 'key')}
+          </span>
+        )}
         <span class="tree-delete" title="Delete this folder…" aria-hidden="true">
           <Icon name="delete" />
         </span>
@@ -143,10 +177,12 @@ function Row({ row: { name, type, bytes, expiresAt }, hidden }: { readonly row: 
     <>
       <TypeBadge type={type} />
       {label}
-      {expiresAt == null ? null : (
-        <span class="tree-fact">{showDuration(Date.parse(expiresAt) - Date.now())} left</span>
-      )}
+      {expiresAt == null ? null : <span class="tree-fact">expires {showExpiry(expiresAt)}</span>}
+      {type === 'space' && elements !== undefined ? (
+        <span class="tree-fact">{showNumberOf(elements, 'key')}</span>
+      ) : null}
       <span class="tree-fact">{showIfKnown(bytes, showBytes)}</span>
+      {type === 'space' ? <span class="twist" /> : null}
     </>
   );
 }
@@ -169,7 +205,7 @@ function LevelEnd({ level: { state, problem, cursor }, prefix, whenEmpty }: Leve
   if (cursor !== null) return <span class="link">Show more</span>;
   return (
     <span class="muted">
-      {prefix === '' ? (
+      {prefix === TOP ? (
         whenEmpty
       ) : (
         <>

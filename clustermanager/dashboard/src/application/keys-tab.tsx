@@ -1,17 +1,19 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ApiFailure, base64urlOf, call, withQuery } from '../api.js';
+import { ApiFailure, call, withQuery } from '../api.js';
 import { byteTextOf } from '../byte-text.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
-import { DeleteKey } from '../components/delete-key.js';
-import { DeletePrefix } from '../components/delete-prefix.js';
-import { Segments } from '../components/segments.js';
 import type { Application, Databases, KeyList, TreeLevel } from '../documents.js';
 import { showNumberOf } from '../format.js';
-import { type ApplicationRoute, goTo } from '../route.js';
+import { nameOfTyped, showName, spellingsOf } from '../key-names.js';
+import { type DataRoute, goTo } from '../route.js';
+import { DeleteKey } from './delete-key.js';
+import { DeletePrefix } from './delete-prefix.js';
+import { drafts } from './drafts.js';
 import { KeyPanel } from './key-panel.js';
 import { KeyTree } from './key-tree.js';
 import { IconButton, PrefixSearch } from './parts.js';
-import { pathOfKey, prefixOptions, type Store, searchedPrefix, showName, storeName } from './store.js';
+import { addressIn, pathOfListing, prefixOptions, type Store, storeName, storeOptions } from './store.js';
+import { leaveSpace, StoreChoice } from './store-choice.js';
 import type { ReadPage, TreeRow } from './tree-levels.js';
 
 /** A larger store is indexed only if the user asks for it. */
@@ -25,157 +27,160 @@ const REFUSALS: Readonly<Record<number, string>> = {
 };
 
 interface KeysTabProps {
-  readonly route: ApplicationRoute;
-  readonly application: Application;
-  /** Those of its Redis store. */
+  readonly route: DataRoute;
+  /** Undefined for the whole cluster. */
+  readonly application: Application | undefined;
   readonly databases: Databases['databases'];
+  /** By all of its stores together. */
+  readonly usedBytes: number;
 }
 
 /** The keys of one store as a tree, beside the key that is selected. */
 export function KeysTab(props: KeysTabProps) {
-  const { route, application } = props;
-  const { database, key, prefix = '', delimiter = ':' } = route;
-  const store = { application, database };
+  const { route, application, databases } = props;
+  const { database, space, key, prefix = '', delimiter = ':' } = route;
+  const store = { application, database, space };
+  const [storeAddress, keyAddress] = [addressIn(store), addressIn(store, key)];
   const [isReverse, setIsReverse] = useState(false);
   const [asked, setAsked] = useState(0);
   const [deleting, setDeleting] = useState<Pick<TreeRow, 'name' | 'type'>>();
   // The Back button can change the store under an open dialog.
-  useLayoutEffect(() => setDeleting(undefined), [database]);
+  useLayoutEffect(() => setDeleting(undefined), [storeAddress]);
   const [isNaming, setIsNaming] = useState(false);
+  const [selectedRow, setSelectedRow] = useState<TreeRow & { readonly address: string }>();
   const { whyUnsorted, sort, onRefusal } = useSorting(props);
   const isSorted = whyUnsorted === undefined;
   const refresh = (): void => setAsked((last) => last + 1);
   const select = (name: string | undefined): void => goTo({ ...route, key: name });
+  const open = ({ name, type }: TreeRow): void =>
+    type === 'space' ? goTo({ ...route, space: name, prefix: undefined, key: undefined }) : select(name);
   const read: ReadPage = async (below, cursor) => {
-    const options = { ...prefixOptions(below), database, cursor };
-    const tree = withQuery(`/applications/${application.name}/tree`, {
-      ...options,
-      delimiter,
-      reverse: `${isReverse}`,
-    });
+    const options = { ...storeOptions(store), cursor };
+    const order = { application: undefined, delimiter, reverse: `${isReverse}`, counts: 'true' };
+    const tree = withQuery(pathOfListing(route.name, 'tree', below), { ...options, ...order });
     if (isSorted) return call<TreeLevel>('GET', tree).catch(onRefusal);
-    const page = await call<KeyList>('GET', withQuery('/keys', { ...options, application: application.name }));
+    const page = await call<KeyList>('GET', withQuery('/keys', { ...options, ...prefixOptions(below) }));
     return { rows: page.keys, cursor: page.cursor, isBuilding: false };
   };
-  const panes = usePaneFocus(key);
-  const remove = async (name: string): Promise<void> => {
-    await call('DELETE', pathOfKey(store, name));
-    if (name === key) select(undefined);
-  };
+  const panes = usePaneFocus(keyAddress, key !== undefined);
   const endDeleting = (): void => {
     setDeleting(undefined);
     refresh();
   };
   return (
-    <div ref={panes} class={key === undefined ? 'browser' : 'browser has-key'}>
-      <section class="card tree-pane" aria-label="Keys">
-        <div class="tool-row">
-          <StoreChoice {...props} />
-          <button type="button" class="primary apart" onClick={() => setIsNaming(true)}>
-            Add key
-          </button>
-        </div>
-        <div class="tool-row">
-          <PrefixSearch prefix={prefix} isInstant={isSorted} onSearch={(typed) => goTo({ ...route, prefix: typed })} />
-          {isSorted ? (
-            <>
-              <select
-                aria-label="Folders"
-                value={delimiter}
-                onChange={(event) => goTo({ ...route, delimiter: event.currentTarget.value })}
-              >
-                {[...new Set([...DELIMITERS, delimiter])].map((one) => (
-                  <option key={one} value={one}>
-                    {one === '' ? 'No folders' : `Split at ${one}`}
-                  </option>
-                ))}
-              </select>
-              <IconButton
-                icon="reverse"
-                label="Reverse the order"
-                isPressed={isReverse}
-                onClick={() => setIsReverse(!isReverse)}
-              />
-            </>
-          ) : null}
-          <IconButton icon="refresh" label="Refresh" onClick={refresh} />
-        </div>
-        {isSorted ? null : (
-          <div class="notice info" role="status">
-            <span class="notice-text">These keys are in no order. {whyUnsorted}</span>
-            <button type="button" onClick={sort}>
-              Sort them
+    <>
+      <Drafts shown={keyAddress} />
+      <div ref={panes} class={key === undefined ? 'browser' : 'browser has-key'}>
+        <section class="card tree-pane" aria-label="Keys">
+          <div class="tool-row">
+            <StoreChoice route={route} store={store} databases={databases} />
+            <button type="button" class="primary apart" onClick={() => setIsNaming(true)}>
+              Add key
             </button>
           </div>
+          <div class="tool-row">
+            <PrefixSearch
+              prefix={prefix}
+              isInstant={isSorted}
+              onSearch={(typed) => goTo({ ...route, prefix: typed })}
+            />
+            {isSorted ? (
+              <>
+                <select
+                  aria-label="Folders"
+                  value={delimiter}
+                  onChange={(event) => goTo({ ...route, delimiter: event.currentTarget.value })}
+                >
+                  {[...new Set([...DELIMITERS, delimiter])].map((one) => (
+                    <option key={one} value={one}>
+                      {one === '' ? 'No folders' : `Split at ${one}`}
+                    </option>
+                  ))}
+                </select>
+                <IconButton
+                  icon="reverse"
+                  label="Reverse the order"
+                  isPressed={isReverse}
+                  onClick={() => setIsReverse(!isReverse)}
+                />
+              </>
+            ) : null}
+            <IconButton icon="refresh" label="Refresh" onClick={refresh} />
+          </div>
+          {isSorted ? null : (
+            <div class="notice info" role="status">
+              <span class="notice-text">These keys are in no order. {whyUnsorted}</span>
+              <button type="button" onClick={sort}>
+                Sort them
+              </button>
+            </div>
+          )}
+          <KeyTree
+            key={JSON.stringify([storeAddress, prefix, delimiter, isReverse, isSorted])}
+            label={`Keys of ${storeName(store)}`}
+            roots={spellingsOf(prefix)}
+            delimiter={isSorted ? byteTextOf(delimiter) : ''}
+            read={read}
+            whenEmpty={emptyText(props)}
+            selected={key}
+            selectedRow={selectedRow?.address === keyAddress ? selectedRow : undefined}
+            asked={asked}
+            onSelect={open}
+            onLeave={() => space !== undefined && leaveSpace(route)}
+            onDelete={(row) => row.name !== '' && setDeleting(row)}
+          />
+        </section>
+        {key === undefined ? (
+          <NoKey />
+        ) : (
+          <KeyPanel
+            key={keyAddress}
+            store={store}
+            name={key}
+            asked={asked}
+            onRead={(content) => setSelectedRow({ ...content, name: key, address: keyAddress })}
+            onChanged={refresh}
+            onDelete={(type) => setDeleting({ name: key, type })}
+            onClose={() => select(undefined)}
+          />
         )}
-        <KeyTree
-          key={JSON.stringify([database, prefix, delimiter, isReverse, isSorted])}
-          label={`Keys of ${storeName(store)}`}
-          root={byteTextOf(searchedPrefix(route))}
-          delimiter={isSorted ? byteTextOf(delimiter) : ''}
-          read={read}
-          whenEmpty={emptyStoreText(props)}
-          selected={key}
-          asked={asked}
-          onSelect={select}
-          onDelete={(row) => row.name !== '' && setDeleting(row)}
-        />
-      </section>
-      {key === undefined ? (
-        <NoKey />
-      ) : (
-        <KeyPanel
-          key={`${database} ${key}`}
-          store={store}
-          name={key}
-          asked={asked}
-          onChanged={refresh}
-          onDelete={(type) => setDeleting({ name: key, type })}
-          onClose={() => select(undefined)}
-        />
-      )}
-      {isNaming ? <NameDialog store={store} onName={select} onClose={() => setIsNaming(false)} /> : null}
-      {deleting === undefined ? null : deleting.type === 'folder' ? (
-        <DeletePrefix
-          application={application.name}
-          filter={{ prefix: base64urlOf(btoa(deleting.name)), isBase64url: true, database }}
-          subject={<Subject store={store} name={deleting.name} />}
-          onClose={endDeleting}
-        />
-      ) : (
-        <DeleteKey
-          title="Delete this key?"
-          contentPath={pathOfKey(store, deleting.name, '/content')}
-          onConfirm={() => remove(deleting.name)}
-          onClose={endDeleting}
-        >
-          <p class="why">
-            <Subject store={store} name={deleting.name} />
-          </p>
-        </DeleteKey>
-      )}
-    </div>
+        {isNaming ? <NameDialog store={store} onName={select} onClose={() => setIsNaming(false)} /> : null}
+        {deleting === undefined ? null : deleting.type === 'folder' ? (
+          <DeletePrefix store={store} prefix={deleting.name} onClose={endDeleting} />
+        ) : (
+          <DeleteKey
+            store={store}
+            name={deleting.name}
+            isSpace={deleting.type === 'space'}
+            onDeleted={() => deleting.name === key && select(undefined)}
+            onClose={endDeleting}
+          />
+        )}
+      </div>
+    </>
   );
 }
 
-/** The page opens with the main store, which a program that uses only Redis leaves empty. */
-function emptyStoreText({ route, databases }: KeysTabProps): string {
+/** An application's page opens with the main store, which a program that uses only Redis leaves empty. */
+function emptyText({ route: { name, database, space, prefix }, databases }: KeysTabProps): string {
+  if (prefix) return `No key begins with ${showName(prefix)}`;
   const inRedis = databases.reduce((sum, { keys }) => sum + (keys ?? 0), 0);
-  if (route.database !== undefined || inRedis === 0) return 'No keys yet.';
+  if (name === undefined || (database ?? space) !== undefined || inRedis === 0) return 'No keys yet.';
   return `No keys here. The Redis store has ${showNumberOf(inRedis, 'key')}.`;
 }
 
 /** Whether the store is shown in order, which takes an index. The browser remembers that the user has agreed to one. */
-function useSorting({ route: { name, database }, application, databases }: KeysTabProps) {
-  const id = `memdb-sorted ${name} ${database ?? 'main'}`;
+function useSorting({ route: { name = '', database, space }, databases, usedBytes }: KeysTabProps) {
+  const id = `memdb-sorted ${name} ${database ?? (space === undefined ? 'main' : 'space')}`;
   const [, setVersion] = useState(0);
   const reasons = useRef(new Map<string, string | undefined>()).current;
   if (!reasons.has(id)) {
-    const bytes =
-      database === undefined
-        ? databases.reduce((left, { memoryBytes }) => left - (memoryBytes ?? 0), application.usedBytes)
-        : (databases.find(({ storeDatabase }) => storeDatabase === database)?.memoryBytes ?? 0);
-    reasons.set(id, bytes > UNASKED_INDEX_BYTES_MAX && localStorage.getItem(id) === null ? TOO_LARGE : undefined);
+    const plainBytes = databases.reduce((left, { memoryBytes }) => left - (memoryBytes ?? 0), usedBytes);
+    const listed = databases.find((one) => (name === '' ? one.database : one.storeDatabase) === database);
+    const bytes = database === undefined ? plainBytes : listed === undefined ? 0 : (listed.memoryBytes ?? plainBytes);
+    // A space is in order without an index.
+    const isLarge = space === undefined && bytes > UNASKED_INDEX_BYTES_MAX;
+    reasons.set(id, isLarge && localStorage.getItem(id) === null ? TOO_LARGE : undefined);
   }
   const setReason = (reason: string | undefined): void => {
     reasons.set(id, reason);
@@ -192,53 +197,42 @@ function useSorting({ route: { name, database }, application, databases }: KeysT
   return { whyUnsorted: reasons.get(id), sort, onRefusal };
 }
 
-/** Moves the focus out of a pane that has gone: that of a closed key, or on a phone that of the tree. */
-function usePaneFocus(key: string | undefined) {
+/** Moves the focus out of a pane that has gone: that of a closed key, the tree of another store, or on a phone the tree. */
+function usePaneFocus(address: string, hasKey: boolean) {
   const panes = useRef<HTMLDivElement>(null);
-  const lastKey = useRef(key);
+  const lastAddress = useRef(address);
   useEffect(() => {
-    const isLost = (document.activeElement as HTMLElement | null)?.offsetParent == null;
-    if (isLost && key !== lastKey.current)
-      panes.current?.querySelector<HTMLElement>(key === undefined ? '.tree' : '.key-pane h2')?.focus();
-    lastKey.current = key;
-  }, [key]);
+    const focused = document.activeElement as HTMLElement | null;
+    const isLost = focused?.offsetParent == null || focused.matches('.browser, .tree-pane, .tool-row');
+    if (isLost && address !== lastAddress.current)
+      panes.current?.querySelector<HTMLElement>(hasKey ? '.key-pane h2' : '.tree')?.focus();
+    lastAddress.current = address;
+  }, [address]);
   return panes;
 }
 
-function StoreChoice({ route, application, databases }: KeysTabProps) {
-  const choose = (database: number | undefined): void => goTo({ ...route, database, key: undefined });
-  const keysOf = (database: number): number =>
-    databases.find(({ storeDatabase }) => storeDatabase === database)?.keys ?? 0;
-  const numbers = Array.from({ length: application.databases }, (_, at) => at);
-  return (
-    <>
-      <Segments
-        label="Store"
-        choices={['Main store', 'Redis store']}
-        chosen={route.database === undefined ? 'Main store' : 'Redis store'}
-        onChoose={(store) => choose(store === 'Main store' ? undefined : (route.database ?? numbers.find(keysOf) ?? 0))}
-      />
-      {route.database === undefined ? null : (
-        <select
-          class="database-choice"
-          aria-label="Database"
-          value={route.database}
-          onChange={(event) => choose(Number(event.currentTarget.value))}
-        >
-          {numbers.map((number) => (
-            <option key={number} value={number}>{`Database ${number} (${showNumberOf(keysOf(number), 'key')})`}</option>
-          ))}
-        </select>
-      )}
-    </>
-  );
-}
-
-function Subject({ store, name }: { readonly store: Store; readonly name: string }) {
-  return (
-    <>
-      <code>{showName(name)}</code> in {storeName(store)}
-    </>
+/** Leads back to the edits that the user has left without storing them. */
+function Drafts({ shown }: { readonly shown: string }) {
+  const [, setVersion] = useState(0);
+  const discard = (address: string): void => {
+    drafts().delete(address);
+    setVersion((last) => last + 1);
+  };
+  return [...drafts()].map(([address, { name }]) =>
+    address === shown ? null : (
+      <div key={address} class="notice warning draft" role="status">
+        <span class="notice-text">
+          Your edit of{' '}
+          <a class="link" href={address}>
+            <code>{showName(name)}</code>
+          </a>{' '}
+          is not stored yet.
+        </span>
+        <button type="button" onClick={() => discard(address)}>
+          Discard
+        </button>
+      </div>
+    ),
   );
 }
 
@@ -268,7 +262,7 @@ function NameDialog({ store, onName, onClose }: NameDialogProps) {
       action="Continue"
       tone="primary"
       isReady={name !== ''}
-      onConfirm={async () => onName(byteTextOf(name))}
+      onConfirm={async () => onName(nameOfTyped(name))}
       onClose={onClose}
     >
       <label class="field">
@@ -280,6 +274,9 @@ function NameDialog({ store, onName, onClose }: NameDialogProps) {
           onInput={(event) => setName(event.currentTarget.value)}
         />
       </label>
+      <p class="hint">
+        For a key with parts, write <code>user › 42</code>. If the key exists, it is opened.
+      </p>
     </ConfirmDialog>
   );
 }

@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks';
-import { withQuery } from '../api.js';
 import { byteTextOfKey } from '../byte-text.js';
 import { type Column, DataTable } from '../components/data-table.js';
 import { Card, Pause, ReportState } from '../components/report-card.js';
 import type { LockList } from '../documents.js';
 import { showDuration, showNumberOf, showSeconds, showText } from '../format.js';
-import { useReport } from '../report.js';
-import { type ApplicationRoute, goTo } from '../route.js';
+import { showName } from '../key-names.js';
+import { type DataRoute, goTo } from '../route.js';
+import { useSearchReport } from '../search.js';
 import { PrefixSearch } from './parts.js';
-import { searchedPrefix, showName } from './store.js';
+import { pathOfListing } from './store.js';
 
 type Lock = LockList['locks'][0];
 
@@ -46,10 +46,14 @@ const COLUMNS: readonly Column<Lock>[] = [
   },
 ];
 
-export function LocksTab({ route }: { readonly route: ApplicationRoute }) {
+export function LocksTab({ route }: { readonly route: DataRoute }) {
   const [isPaused, setIsPaused] = useState(false);
-  const path = withQuery(`/applications/${route.name}/locks`, { prefix: searchedPrefix(route) });
-  const report = useReport<LockList>(path, isPaused ? undefined : REFRESH_MS);
+  const report = useSearchReport<LockList>(
+    route.prefix ?? '',
+    (prefix) => pathOfListing(route.name, 'locks', prefix),
+    ({ locks }) => locks.length === 0,
+    isPaused ? undefined : REFRESH_MS,
+  );
   const { locks = [], hasMore } = report.answer ?? {};
   const count = showNumberOf(locks.length, 'held lock');
   return (

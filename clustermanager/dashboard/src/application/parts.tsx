@@ -1,4 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { byteTextOf, readableBytes } from '../byte-text.js';
+import { addressOf, type DataRoute } from '../route.js';
 import { TYPE_NAMES } from '../value-types.js';
 
 const ICONS = {
@@ -6,6 +8,7 @@ const ICONS = {
     'M3 6.5A1.5 1.5 0 0 1 4.5 5H9l2 2.5h8.5A1.5 1.5 0 0 1 21 9v8.5a1.5 1.5 0 0 1-1.5 1.5h-15A1.5 1.5 0 0 1 3 17.5Z',
   refresh: 'M20 12a8 8 0 1 1-2.6-5.9L20 8.5M20 4v4.5h-4.5',
   reverse: 'M8 4v16M4 16l4 4 4-4M16 20V4M12 8l4-4 4 4',
+  back: 'M19 12H5M11 6l-6 6 6 6',
   close: 'M6 6l12 12M18 6 6 18',
   delete: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13',
 } as const;
@@ -42,7 +45,31 @@ export function TypeBadge({ type }: { readonly type: string }) {
   );
 }
 
+interface TabsProps {
+  readonly label: string;
+  readonly route: DataRoute;
+  readonly tabs: readonly NonNullable<DataRoute['tab']>[];
+  readonly current: string;
+}
+
+export function Tabs({ label, route, tabs, current }: TabsProps) {
+  return (
+    <nav class="application-tabs" aria-label={label}>
+      {tabs.map((tab) => (
+        <a
+          key={tab}
+          href={addressOf({ ...route, tab, prefix: '' })}
+          aria-current={tab === current ? 'page' : undefined}
+        >
+          {tab.replace(/^./, (first) => first.toUpperCase())}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
 interface PrefixSearchProps {
+  /** As byte text. */
   readonly prefix: string;
   /** Whether a search is cheap enough to begin while the user types. Otherwise it waits for Enter. */
   readonly isInstant: boolean;
@@ -80,9 +107,9 @@ export function PrefixSearch({ prefix, isInstant, onSearch }: PrefixSearchProps)
       placeholder="Prefix"
       autocapitalize="none"
       spellcheck={false}
-      value={typed ?? prefix}
-      onInput={(event) => setTyped(event.currentTarget.value)}
-      onKeyDown={(event) => event.key === 'Enter' && onSearch(event.currentTarget.value)}
+      value={readableBytes(typed ?? prefix)}
+      onInput={(event) => setTyped(byteTextOf(event.currentTarget.value))}
+      onKeyDown={(event) => event.key === 'Enter' && onSearch(typed ?? prefix)}
     />
   );
 }

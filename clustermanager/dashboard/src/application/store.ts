@@ -1,41 +1,80 @@
-import { base64urlOf, keyPath, type QueryOptions, withQuery } from '../api.js';
-import { readableBytes } from '../byte-text.js';
+import { base64urlOf, type QueryOptions, withQuery } from '../api.js';
 import type { Application } from '../documents.js';
 import { followKey, type KeyListener } from '../follow-key.js';
-import { showText } from '../format.js';
-import type { ApplicationRoute } from '../route.js';
+import { showName } from '../key-names.js';
+import { addressOf } from '../route.js';
 
-/** An application's main store, or a database of its Redis store. The names in it are byte text. */
+/** An application's main store, a database, or a space. The names in it are byte text. */
 export interface Store {
-  readonly application: Application;
+  /** Without one, names and databases are those of the cluster. */
+  readonly application: Application | undefined;
   /** Undefined for the main store. */
   readonly database: number | undefined;
+  /** The name of a space in the main store. */
+  readonly space: string | undefined;
 }
 
-export function storeName({ application: { name }, database }: Store): string {
+export function storeName({ application, database, space }: Store): string {
+  if (space !== undefined) return `the space ${showName(space)}`;
+  if (application === undefined) return database === undefined ? 'the main store' : `database ${database}`;
+  const { name } = application;
   return database === undefined ? `${name}'s main store` : `database ${database} of ${name}'s Redis store`;
 }
 
-export function pathOfKey({ application, database }: Store, name: string, action?: string): string {
-  return withQuery(keyPath(base64urlOf(btoa(name)), true, action), { application: application.name, database });
+/** The store as the options of a request whose names are in base64url. */
+export function storeOptions({ application, database, space }: Store): QueryOptions {
+  return { application: application?.name, database, space: space && encoded(space) };
+}
+
+export function pathOfKey(store: Store, name: string, action = ''): string {
+  return pathIn(store, `/keys/${encoded(name)}${action}`);
+}
+
+export function pathOfPrefix(store: Store, prefix: string): string {
+  return pathIn(store, `/prefixes/${encoded(prefix)}`);
+}
+
+export function pathOfSpace(store: Store, name: string): string {
+  return pathIn(store, `/spaces/${encoded(name)}`);
+}
+
+/** The path that lists the names with a prefix, in an application or in the whole cluster. */
+export function pathOfListing(
+  application: string | undefined,
+  what: 'tree' | 'counters' | 'locks',
+  prefix: string,
+): string {
+  return withQuery(`${application === undefined ? '' : `/applications/${application}`}/${what}`, prefixOptions(prefix));
 }
 
 export function prefixOptions(prefix: string): QueryOptions {
-  return { prefix: base64urlOf(btoa(prefix)), encoding: 'base64url' };
+  return { prefix: encoded(prefix), encoding: 'base64url' };
 }
 
-/** Watches know only the cluster's names and databases. Returns a function that stops it. */
-export function followInStore({ application, database }: Store, name: string, listener: KeyListener): () => void {
-  const key = base64urlOf(btoa(database === undefined ? application.keyPrefix + name : name));
-  return followKey(key, true, database === undefined ? 0 : application.firstDatabase + database, listener);
+/** The link to a key, or to the store itself. */
+export function addressIn({ application, database, space }: Store, key?: string): string {
+  const page =
+    application === undefined
+      ? ({ view: 'keys' } as const)
+      : ({ view: 'application', name: application.name } as const);
+  return addressOf({ ...page, database, space, key });
 }
 
-/** A name on one line. */
-export function showName(name: string): string {
-  return showText(readableBytes(name)).replaceAll('\n', '\\n').replaceAll('\t', '\\t');
+/** Watches know only stored keys, and an atomic database or a space is stored as one. Returns a function that stops it. */
+export function followInStore(
+  { application, database, space }: Store,
+  name: string,
+  listener: KeyListener,
+): () => void {
+  if (database === undefined) return followKey(encoded((application?.keyPrefix ?? '') + (space ?? name)), listener);
+  const number = (application?.firstDatabase ?? 0) + database;
+  return followKey(encoded(`\xffdb${String.fromCharCode(number)}${number < 16 ? name : ''}`), listener);
 }
 
-/** People who know Redis end a prefix with a star. */
-export function searchedPrefix({ prefix = '' }: ApplicationRoute): string {
-  return prefix.replace(/\*$/, '');
+function pathIn(store: Store, path: string): string {
+  return withQuery(path, { encoding: 'base64url', ...storeOptions(store) });
+}
+
+function encoded(name: string): string {
+  return base64urlOf(btoa(name));
 }

@@ -1,31 +1,38 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../api.js';
 import { byteTextOf, hexDump } from '../byte-text.js';
-import { EditConflict, storeLabel } from '../components/edit-conflict.js';
+import { CopyButton } from '../components/copy-button.js';
+import { EditConflict, type ShownString, storeLabel } from '../components/edit-conflict.js';
 import { JsonView } from '../components/json-view.js';
 import { Problem } from '../components/problem.js';
 import { Segments } from '../components/segments.js';
+import { TextField } from '../components/text-field.js';
 import type { KeyContent } from '../documents.js';
 import { showText } from '../format.js';
 import { isJsonContainer } from '../json-lines.js';
-import type { ShownString } from '../store-value.js';
+import { drafts } from './drafts.js';
 
 type Format = 'JSON' | 'Text' | 'Hex';
 
 const HEX_BYTES_MAX = 64 * 1024;
 
+/** Stores the value if the key still is as `shown`. Otherwise it returns what the key holds now. */
+export type StoreValue = (value: string, shown: ShownString) => Promise<KeyContent | undefined>;
+
 interface StringValueProps {
+  /** The link to the key. */
+  readonly address: string;
+  readonly name: string;
   readonly content: KeyContent;
-  /** Stores the value if the key still is as `shown`. Otherwise it returns what the key holds now. */
-  readonly onStore: (value: string, shown: ShownString) => Promise<KeyContent | undefined>;
+  readonly onStore: StoreValue;
 }
 
 /** A string as JSON, text or bytes, or its editor. An absent key has only the editor. */
-export function StringValue({ content, onStore }: StringValueProps) {
-  const { value, valueBase64 = '', bytes, cut, type } = content;
+export function StringValue(props: StringValueProps) {
+  const { value, valueBase64 = '', bytes, cut, type } = props.content;
   const [chosen, setChosen] = useState<Format>();
   /** Undefined before the first edit. */
-  const [isEditing, setIsEditing] = useState<boolean>();
+  const [isEditing, setIsEditing] = useState<boolean | undefined>(drafts().has(props.address) || undefined);
   const editButton = useRef<HTMLButtonElement>(null);
   useEffect(() => void (isEditing === false && editButton.current?.focus()), [isEditing]);
   const formats = useMemo(
@@ -43,9 +50,9 @@ export function StringValue({ content, onStore }: StringValueProps) {
       </code>
     );
   }, [format, value, valueBase64]);
-  if (isEditing || type === 'none') return <Editor content={content} onStore={onStore} onEditing={setIsEditing} />;
-  // A text field would alter bytes that are no text, and carriage returns.
-  const isEditable = cut !== true && value?.includes('\r') === false;
+  if (isEditing || type === 'none') return <Editor {...props} onEditing={setIsEditing} />;
+  // A text field would alter bytes that are no text.
+  const isEditable = cut !== true && value !== undefined;
   return (
     <>
       <div class="tool-row">
@@ -53,7 +60,7 @@ export function StringValue({ content, onStore }: StringValueProps) {
         <span class="hint lead">
           {cut || (format === 'Hex' && bytes > HEX_BYTES_MAX) ? 'Only its beginning is shown.' : ''}
         </span>
-        {value === undefined || cut || !isSecureContext ? null : <CopyButton text={value} />}
+        {value === undefined || cut ? null : <CopyButton text={value} subject="the value" />}
         <button
           ref={editButton}
           type="button"
@@ -71,56 +78,52 @@ export function StringValue({ content, onStore }: StringValueProps) {
   );
 }
 
-function CopyButton({ text }: { readonly text: string }) {
-  const [label, setLabel] = useState('Copy');
-  useEffect(() => setLabel('Copy'), [text]);
-  const copy = (): Promise<void> =>
-    navigator.clipboard.writeText(text).then(
-      () => setLabel('Copied'),
-      () => setLabel('Not copied'),
-    );
-  return (
-    <button type="button" onClick={copy}>
-      {label}
-    </button>
-  );
-}
-
 function Editor({
-  content: { value },
+  address,
+  name,
+  content: { value, type },
   onStore,
   onEditing,
 }: StringValueProps & { readonly onEditing: (isEditing: boolean) => void }) {
-  /** What the key held when the edit began. */
-  const [before] = useState(value);
+  const [{ before, text }, setDraft] = useState(drafts().get(address) ?? { name, before: value, text: value ?? '' });
   const [held, setHeld] = useState<KeyContent>();
-  const [text, setText] = useState(value ?? '');
   const [problem, setProblem] = useState('');
+  const isStoring = useRef(false);
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => void (before !== undefined && field.current?.focus()), []);
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    setProblem('');
-    onStore(text, held ?? { value: before }).then(
-      (other) => (other === undefined ? onEditing(false) : setHeld(other)),
-      (error: unknown) => setProblem(messageOf(error)),
-    );
+  const end = (): void => {
+    drafts().delete(address);
+    onEditing(false);
   };
-  const type = (typed: string): void => {
-    setText(typed);
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    if (isStoring.current) return;
+    isStoring.current = true;
+    setProblem('');
+    try {
+      const other = await onStore(text, held ?? { value: before });
+      if (other === undefined) end();
+      else setHeld(other);
+    } catch (error) {
+      setProblem(messageOf(error));
+    }
+    isStoring.current = false;
+  };
+  const edit = (typed: string): void => {
+    const draft = { name, before, text: typed };
+    if (typed === (before ?? '')) drafts().delete(address);
+    else drafts().set(address, draft);
+    setDraft(draft);
     onEditing(true);
   };
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) void submit(event);
+  };
+  // The second click of a double-click must not press Overwrite, which takes the place of Store.
+  const ignoreRepeat = (event: MouseEvent): void => void (event.detail > 1 && event.preventDefault());
   return (
-    <form class="editor" onSubmit={submit}>
-      <textarea
-        ref={field}
-        aria-label="New value"
-        rows={8}
-        spellcheck={false}
-        value={text}
-        onInput={(event) => type(event.currentTarget.value)}
-        onKeyDown={(event) => event.key === 'Enter' && (event.ctrlKey || event.metaKey) && submit(event)}
-      />
+    <form class="editor" onSubmit={submit} onKeyDown={onKeyDown}>
+      <TextField field={field} label="New value" rows={8} value={text} onEdit={edit} />
       {held !== undefined ? (
         <EditConflict held={held} />
       ) : value === before || value === text ? null : (
@@ -133,12 +136,12 @@ function Editor({
       ) : null}
       <Problem text={problem} />
       <div class="actions">
-        {value === undefined ? null : (
-          <button type="button" onClick={() => onEditing(false)}>
+        {type === 'none' ? null : (
+          <button type="button" onClick={end}>
             Cancel
           </button>
         )}
-        <button type="submit" class="primary">
+        <button type="submit" class="primary" onClick={ignoreRepeat}>
           {storeLabel(held)}
         </button>
       </div>

@@ -1,16 +1,21 @@
 import { useState } from 'preact/hooks';
 import type { Application, ApplicationAccess, Applications } from '../documents.js';
-import { showBytes } from '../format.js';
-import { LIMIT_TONES } from '../limits.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
-import { addressOf } from '../route.js';
-import { ApplicationDialog, type Wish } from './application-dialog.js';
-import { Bar, type Column, DataTable } from './data-table.js';
+import { AccessDialog } from './application-access.js';
+import { FinishRotationDialog, RemoveDialog, RotateDialog, SettingsDialog } from './application-dialog.js';
+import { MEMORY_COLUMN, NAME_COLUMN } from './applications-card.js';
+import { type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
 import { Card } from './report-card.js';
 
 const REFRESH_MS = 1000;
+const DIALOGS = {
+  Change: SettingsDialog,
+  Rotate: RotateDialog,
+  'Finish rotating': FinishRotationDialog,
+  Remove: RemoveDialog,
+};
 const VERBS = {
   active: ['Show', 'Change', 'Rotate', 'Remove'],
   rotating: ['Show', 'Change', 'Finish rotating', 'Remove'],
@@ -19,41 +24,31 @@ const VERBS = {
 } as const;
 
 const COLUMNS: readonly Column<Application>[] = [
-  { label: 'Application', cell: ({ name }) => <a href={addressOf({ view: 'application', name })}>{name}</a> },
+  NAME_COLUMN,
   { label: 'State', cell: ({ state }) => state },
-  {
-    label: 'Used',
-    kind: 'number',
-    cell: ({ usedBytes, limitBytes, limitState }) => (
-      <>
-        {showBytes(usedBytes)}
-        <Bar share={Math.min(1, usedBytes / limitBytes)} tone={LIMIT_TONES[limitState ?? 'ok']} />
-      </>
-    ),
-  },
-  { label: 'Limit', kind: 'number', cell: ({ limitBytes }) => showBytes(limitBytes) },
+  MEMORY_COLUMN,
   { label: 'Eviction', cell: ({ eviction }) => eviction },
   { label: 'Databases', kind: 'number', cell: ({ databases }) => databases },
 ];
 
-const CONNECTION_COLUMNS: readonly Column<NonNullable<ApplicationAccess['oldConnections']>[number]>[] = [
-  { label: 'Address', cell: ({ address }) => address },
-  { label: 'Protocol', cell: ({ protocol }) => protocol },
-  { label: 'Client', cell: ({ clientName }) => clientName },
-];
+interface Wish {
+  readonly verb: keyof typeof DIALOGS | 'Create' | 'Show';
+  readonly name: string;
+  /** Whose URLs to show once the dialog has closed. */
+  readonly shows?: string | undefined;
+}
 
 export function ApplicationsView() {
   const report = useReport<Applications>('/applications', REFRESH_MS);
   const [wish, setWish] = useState<Wish>();
-  const [access, setAccess] = useState<Partial<ApplicationAccess>>();
   const isAdmin = useIsAdmin();
-  const button = (verb: Wish['verb'], application?: Application) => (
+  const button = (verb: Wish['verb'], name = '') => (
     <button
       key={verb}
       type="button"
       class={verb === 'Remove' ? 'danger-quiet' : ''}
-      aria-label={`${verb} ${application?.name ?? 'an application'}`}
-      onClick={() => setWish({ verb, application })}
+      aria-label={`${verb} ${name || 'an application'}`}
+      onClick={() => setWish({ verb, name })}
     >
       {verb}
     </button>
@@ -61,54 +56,37 @@ export function ApplicationsView() {
   const actions: Column<Application> = {
     label: 'Actions',
     kind: 'row-actions',
-    cell: (one) => VERBS[one.state].map((verb) => button(verb, one)),
+    cell: ({ state, name }) => VERBS[state].map((verb) => button(verb, name)),
   };
-  const onDone = (answer: Partial<ApplicationAccess>): void => {
-    setAccess(answer);
+  const onDone = ({ name, clientUrl }: Partial<ApplicationAccess>): void => {
+    setWish((last) => last && { ...last, shows: clientUrl && name });
     report.reload();
   };
+  const onClose = (): void => setWish((last) => (last?.shows ? { verb: 'Show', name: last.shows } : undefined));
+  const dialogOf = ({ verb, name }: Wish) => {
+    if (verb === 'Show') return <AccessDialog name={name} onClose={onClose} />;
+    if (verb === 'Create') return <SettingsDialog application={undefined} onDone={onDone} onClose={onClose} />;
+    const application = report.answer?.applications.find((one) => one.name === name);
+    const Chosen = DIALOGS[verb];
+    // Otherwise the dialog would come back with a later application of that name.
+    if (application === undefined) return void setWish(undefined);
+    return <Chosen application={application} onDone={onDone} onClose={onClose} />;
+  };
   return (
-    <>
-      <Card title="Applications" tools={isAdmin ? button('Create') : null}>
-        <Problem text={report.problem} />
-        {report.answer?.warnings.map((text) => (
-          <p key={text} class="warning">
-            {text}
-          </p>
-        ))}
-        {report.answer?.applications.length === 0 ? <p class="muted">The cluster has no application.</p> : null}
-        <DataTable
-          columns={isAdmin ? [...COLUMNS, actions] : COLUMNS}
-          rows={report.answer?.applications ?? []}
-          idOf={({ name }) => name}
-        />
-        {wish && <ApplicationDialog {...wish} onDone={onDone} onClose={() => setWish(undefined)} />}
-      </Card>
-      {access?.oldConnections?.length ? (
-        <Card
-          title={`${access.state === 'rotating' ? 'Connections' : 'Closed connections'} with the earlier secret of ${access.name}`}
-        >
-          <DataTable
-            columns={CONNECTION_COLUMNS}
-            rows={access.oldConnections}
-            idOf={({ node, address }) => `${node} ${address}`}
-          />
-        </Card>
-      ) : null}
-      {access?.clientUrl === undefined ? null : (
-        <Card title={`The URLs of ${access.name}`}>
-          <div class="application-fields">
-            <label>
-              MEMDB_URL
-              <input readOnly value={access.clientUrl} />
-            </label>
-            <label>
-              REDIS_URL
-              <input readOnly value={access.redisUrl ?? ''} placeholder="redis.listen is off" />
-            </label>
-          </div>
-        </Card>
-      )}
-    </>
+    <Card title="Applications" tools={isAdmin ? button('Create') : null}>
+      <Problem text={report.problem} />
+      {report.answer?.warnings.map((text) => (
+        <p key={text} class="warning">
+          {text}
+        </p>
+      ))}
+      {report.answer?.applications.length === 0 ? <p class="muted">The cluster has no application.</p> : null}
+      <DataTable
+        columns={isAdmin ? [...COLUMNS, actions] : COLUMNS}
+        rows={report.answer?.applications ?? []}
+        idOf={({ name }) => name}
+      />
+      {wish && dialogOf(wish)}
+    </Card>
   );
 }

@@ -1,13 +1,14 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { Sample } from '../documents.js';
-import { showRate, showSeconds, showTime } from '../format.js';
+import { showBytes, showRate, showSeconds, showTime } from '../format.js';
 import { operationColors, operationLabel } from '../operation-kinds.js';
 import type { Theme } from '../theme.js';
 
 const HEIGHT = 220;
 /** The seconds between two labels of the time axis. */
 const TIME_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 900, 3600, 21_600, 86_400];
+const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const KINDS_SHOWN = 6;
 /** The smallest range of the y axis. It is below every measurable value. */
 const SCALE_MIN = 1e-6;
@@ -58,6 +59,25 @@ function failedLines(samples: readonly Sample[]): Line[] {
 function nodeLine(samples: readonly Sample[], node: number): Line {
   const values = samples.map(({ nodes }) => nodes[node]?.operations ?? null);
   return { label: `node ${node}`, color: '--series-0', values };
+}
+
+/** The memory that data takes, and that of the whole processes: of one node, or of all that answer. */
+export function MemoryChart({ samples, theme, node }: ChartProps & { readonly node?: number }) {
+  const line = (label: string, color: string, field: 'accountedBytes' | 'residentBytes'): Line => ({
+    label,
+    color,
+    values: samples.map(({ nodes }) => {
+      const sizes = (node === undefined ? Object.values(nodes) : [nodes[node]]).flatMap((one) => one?.[field] ?? []);
+      return sizes.length === 0 ? null : sizes.reduce((sum, bytes) => sum + bytes);
+    }),
+  });
+  const lines = [line('data', '--series-0', 'accountedBytes'), line('in all', '--series-7', 'residentBytes')];
+  return (
+    <section class="card" aria-labelledby="memory-title">
+      <h2 id="memory-title">{node === undefined ? 'Memory of all nodes' : 'Memory'}</h2>
+      <Chart samples={samples} lines={lines} show={showBytes} theme={theme} />
+    </section>
+  );
 }
 
 /** How long operations of one kind take. */
@@ -185,6 +205,7 @@ function optionsFor(
       {
         ...axis,
         size: 64,
+        ...(show === showBytes && { incrs: BYTE_STEPS }),
         values: (_plot, splits) => {
           // If all values are zero, only the zero gets a label.
           const isFlat = isEmpty || (splits.at(-1) ?? 0) <= SCALE_MIN;

@@ -3,6 +3,8 @@ import { call, messageOf, withQuery } from '../api.js';
 import type { ElementPage } from '../documents.js';
 import { showExpiry, showNumberOf, showText } from '../format.js';
 import { isJsonContainer } from '../json-lines.js';
+import { useOnExpiry } from '../on-expiry.js';
+import { useRepeatablePost } from '../repeatable-call.js';
 import type { CollectionType, Part } from '../value-types.js';
 import { PARTS, TYPE_NAMES } from '../value-types.js';
 import { ConfirmDialog } from './confirm-dialog.js';
@@ -10,6 +12,7 @@ import { type Column, DataTable } from './data-table.js';
 import { JsonView } from './json-view.js';
 import { Problem } from './problem.js';
 import { Segments } from './segments.js';
+import { TextField } from './text-field.js';
 
 type Element = ElementPage['elements'][0];
 type Bytes = Element['value'];
@@ -21,7 +24,7 @@ const GROUP_COLUMNS: Column<NonNullable<ElementPage['groups']>[0]>[] = [
   { label: 'Pending', kind: 'number', cell: ({ pending }) => pending },
   { label: 'Unread', kind: 'number', cell: ({ lag }) => lag ?? 'unknown' },
 ];
-export const COLLECTION_TYPES = Object.keys(PARTS) as readonly CollectionType[];
+const EXPIRY_CHECK_MS = 1000;
 
 export interface CollectionElementsProps {
   readonly type: CollectionType;
@@ -29,11 +32,13 @@ export interface CollectionElementsProps {
   readonly path: string;
   /** The elements are read again whenever this object changes. Undefined while the key is absent. */
   readonly version: object | undefined;
+  /** Reads the key again. */
+  readonly onRead: () => Promise<void>;
   readonly onChanged: () => Promise<void>;
 }
 
 /** Pages through the elements of a collection, and lets the user add, edit and remove one. */
-export function CollectionElements({ type, path, version, onChanged }: CollectionElementsProps) {
+export function CollectionElements({ type, path, version, onRead, onChanged }: CollectionElementsProps) {
   const [page, setPage] = useState<ElementPage>();
   /** The cursors of the pages that led to this one. */
   const [cursors, setCursors] = useState<readonly string[]>([]);
@@ -46,6 +51,9 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
     call<ElementPage>('GET', withQuery(path, { cursor: cursors.at(-1) })).then(
       (read) => {
         if (!isLatest) return;
+        // The elements of the last page are gone.
+        if (read.elements.length === 0 && read.cursor === null && cursors.length > 0)
+          return setCursors(cursors.slice(0, -1));
         setPage(read);
         setProblem('');
       },
@@ -55,9 +63,11 @@ export function CollectionElements({ type, path, version, onChanged }: Collectio
       isLatest = false;
     };
   }, [version, cursors]);
+  useOnExpiry(page?.elements.map(({ expiresAt }) => expiresAt) ?? [], EXPIRY_CHECK_MS, () => void onRead());
+  const post = useRepeatablePost();
   const send = async (before: Element | undefined, after: object | undefined): Promise<void> => {
     const edit = { type, before: before && shownElement(type, before), after, ifUnchanged: true };
-    const { applied } = await call<{ applied: boolean }>('POST', path, edit);
+    const { applied } = await post<{ applied: boolean }>(path, edit);
     await onChanged();
     if (!applied)
       throw new Error(`Nothing was changed: ${conflictText(before, after)}. Cancel shows what is there now.`);
@@ -189,12 +199,12 @@ function ElementDialog({ type, before, onStore, onClose }: ElementDialogProps) {
     >
       {parts.map(([part, label]) => (
         <div key={part} class="field">
-          <label for={`element-${part}`}>{label}</label>
-          <textarea
-            id={`element-${part}`}
+          <span aria-hidden="true">{label}</span>
+          <TextField
+            label={label}
             rows={part === 'value' ? 4 : 1}
             value={texts[part]}
-            onInput={(event) => setTexts({ ...texts, [part]: event.currentTarget.value })}
+            onEdit={(text) => setTexts({ ...texts, [part]: text })}
           />
         </div>
       ))}
@@ -219,9 +229,9 @@ function conflictText(before: Element | undefined, after: object | undefined): s
   return `the element has changed since it was shown${after === undefined ? '' : ', or another one has its new name'}`;
 }
 
-/** A text field would alter bytes that are no text, and carriage returns. */
+/** A text field would alter bytes that are no text. */
 function isEditable({ field, value }: Element): boolean {
-  return [field ?? value, value].every((bytes) => bytes.cut !== true && bytes.value?.includes('\r') === false);
+  return [field ?? value, value].every((bytes) => bytes.cut !== true && bytes.value !== undefined);
 }
 
 function isJson({ value = '', cut }: Bytes = {}): boolean {

@@ -3,6 +3,33 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { messageOf } from '../api.js';
 import { Problem } from './problem.js';
 
+interface DialogProps {
+  readonly title: string;
+  readonly children: (close: () => void) => ComponentChildren;
+  readonly onKeyDown?: (event: KeyboardEvent, close: () => void) => void;
+  readonly onClose: () => void;
+}
+
+/** A modal dialog. Escape closes it, and the focus returns to where it was. */
+export function Dialog({ title, children, onKeyDown, onClose }: DialogProps) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  // The focus only returns if the dialog is closed, not if it is just unmounted.
+  const close = (): void => dialog.current?.close();
+  return (
+    <dialog
+      ref={dialog}
+      class="card dialog"
+      aria-labelledby="dialog-title"
+      onClose={onClose}
+      onKeyDown={(event) => onKeyDown?.(event, close)}
+    >
+      <h2 id="dialog-title">{title}</h2>
+      {children(close)}
+    </dialog>
+  );
+}
+
 export interface ConfirmDialogProps {
   readonly title: string;
   readonly children: ComponentChildren;
@@ -16,7 +43,7 @@ export interface ConfirmDialogProps {
   readonly onClose: () => void;
 }
 
-/** Asks for confirmation. Escape and Cancel close it, and the focus returns to where it was. */
+/** Asks for confirmation, and stays open with the error if the action fails. */
 export function ConfirmDialog({
   title,
   children,
@@ -26,13 +53,10 @@ export function ConfirmDialog({
   onConfirm,
   onClose,
 }: ConfirmDialogProps) {
-  const dialog = useRef<HTMLDialogElement>(null);
   const [problem, setProblem] = useState('');
   const [isBusy, setIsBusy] = useState(false);
-  useEffect(() => dialog.current?.showModal(), []);
-  // The focus only returns if the dialog is closed, not if it is just unmounted.
-  const close = (): void => dialog.current?.close();
-  const confirm = async (): Promise<void> => {
+  const confirm = async (close: () => void): Promise<void> => {
+    if (isBusy || !isReady) return;
     setIsBusy(true);
     try {
       await onConfirm();
@@ -42,25 +66,28 @@ export function ConfirmDialog({
       setIsBusy(false);
     }
   };
-  const onKeyDown = (event: KeyboardEvent): void => {
+  const onKeyDown = (event: KeyboardEvent, close: () => void): void => {
     if (event.key !== 'Enter' || event.isComposing || !(event.target instanceof HTMLInputElement) || tone === 'danger')
       return;
     event.preventDefault();
-    if (isReady && !isBusy) void confirm();
+    void confirm(close);
   };
   return (
-    <dialog ref={dialog} class="card dialog" aria-labelledby="dialog-title" onClose={onClose} onKeyDown={onKeyDown}>
-      <h2 id="dialog-title">{title}</h2>
-      {children}
-      <Problem text={problem} />
-      <div class="actions">
-        <button type="button" onClick={close}>
-          Cancel
-        </button>
-        <button type="button" class={tone} disabled={isBusy || !isReady} onClick={confirm}>
-          {isBusy ? 'Working…' : action}
-        </button>
-      </div>
-    </dialog>
+    <Dialog title={title} onClose={onClose} onKeyDown={onKeyDown}>
+      {(close) => (
+        <>
+          {children}
+          <Problem text={problem} />
+          <div class="actions">
+            <button type="button" onClick={close}>
+              Cancel
+            </button>
+            <button type="button" class={tone} disabled={!isReady} aria-busy={isBusy} onClick={() => confirm(close)}>
+              {isBusy ? 'Working…' : action}
+            </button>
+          </div>
+        </>
+      )}
+    </Dialog>
   );
 }

@@ -1,21 +1,21 @@
 import { useEffect, useState } from 'preact/hooks';
-import { base64urlOf, call } from '../api.js';
+import { call } from '../api.js';
 import type { Cluster, Conflicts } from '../documents.js';
 import { showCount, showDay, showText, showTime } from '../format.js';
-import { addressOf, type Route } from '../route.js';
+import { KeyName } from './key-name.js';
 
 const SHOWN = 50;
 
 /** Lists writes that lost to a concurrent one, and counts repairs. */
 export function ConflictList({ cluster }: { readonly cluster: Cluster | undefined }) {
-  // The list is fetched again whenever this total changes.
+  // The list is fetched again whenever this total changes, and in a new epoch, which may have removed an application.
   const total = cluster?.conflicts ?? 0;
   const isTold = cluster !== undefined && cluster.nodes.up > 0;
   const repairs = isTold ? cluster.repairs : undefined;
   const [found, setFound] = useState<Conflicts>();
   useEffect(() => {
     call<Conflicts>('GET', '/conflicts').then(setFound, () => {});
-  }, [total]);
+  }, [total, cluster?.epoch]);
   const conflicts = found?.conflicts.slice(0, SHOWN) ?? [];
   return (
     <section class="card" aria-labelledby="conflicts-title">
@@ -38,10 +38,8 @@ export function ConflictList({ cluster }: { readonly cluster: Cluster | undefine
               <time dateTime={new Date(atMs).toISOString()}>{showTime(atMs)}</time>
               <span class="dot" aria-hidden="true" />
               <span>
-                <a href={addressOf(routeTo(key, keyBase64))}>
-                  <code>{keyBase64 === undefined ? showText(key) : `base64:${keyBase64}`}</code>
-                </a>
-                : <Version version={winner} /> replaced <Version version={loser} />
+                <KeyName named={{ database: 0, key, keyBase64 }} />: <Version version={winner} /> replaced{' '}
+                <Version version={loser} />
                 <small>{waysText(winner.stamp.node, loser.stamp.node)}</small>
               </span>
             </li>
@@ -55,11 +53,6 @@ export function ConflictList({ cluster }: { readonly cluster: Cluster | undefine
       )}
     </section>
   );
-}
-
-function routeTo(key: string, keyBase64: string | undefined): Route {
-  const isBase64url = keyBase64 !== undefined;
-  return { view: 'key', key: isBase64url ? base64urlOf(keyBase64) : key, isBase64url, database: 0 };
 }
 
 /** Names the nodes that coordinated the two writes. */

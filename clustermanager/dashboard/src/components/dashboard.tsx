@@ -10,25 +10,17 @@ import type { Theme } from '../theme.js';
 import { ActivityView } from './activity-view.js';
 import { ApplicationsView } from './applications-view.js';
 import { Banner } from './banner.js';
-import { LatencyChart, OperationsChart } from './charts.js';
-import { ConflictList } from './conflict-list.js';
+import { ClusterView } from './cluster-view.js';
 import { ConnectionsView } from './connections-view.js';
 import { KnownApplications } from './database-label.js';
-import { BusiestDatabases, DatabasesView } from './databases.js';
-import { EventFeed } from './event-feed.js';
-import { KeyBrowser } from './key-browser.js';
-import { KeyExplorer } from './key-explorer.js';
-import { LastBackup } from './last-backup.js';
+import { DatabasesView } from './databases.js';
+import { KeysView } from './keys-view.js';
 import { MemoryView } from './memory-view.js';
 import { NodePage } from './node-page.js';
 import { NodeColors } from './node-swatch.js';
-import { NodeTable } from './node-table.js';
-import { RingCard } from './ring-card.js';
 import { SlowView } from './slow-view.js';
-import { Tiles } from './tiles.js';
 import { TopBar } from './top-bar.js';
 import { ViewTabs } from './view-tabs.js';
-import { ZonesCard } from './zones-card.js';
 
 const SAMPLES_MAX = 300;
 const EVENTS_SHOWN = 200;
@@ -49,7 +41,6 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
   const [ring, setRing] = useState<Ring>();
   const [isUp, setIsUp] = useState(true);
   const route = useRoute();
-  const isAdmin = useIsAdmin();
 
   useEffect(() => {
     return follow({
@@ -87,7 +78,6 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
     );
   }, [epoch, isUp]);
 
-  const states = useMemo(() => new Map(nodes.map(({ number, state }) => [number, state])), [nodes]);
   const colors = useMemo(() => nodeColors(nodes), [nodes]);
   return (
     <NodeColors.Provider value={colors}>
@@ -105,29 +95,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
             {route.view === 'application' ? null : <ViewTabs view={route.view} />}
             {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
             {route.view === 'cluster' ? (
-              <>
-                <Tiles cluster={cluster} />
-                <NodeTable nodes={nodes} />
-                <ZonesCard zones={cluster?.zones ?? []} />
-                <BusiestDatabases />
-                <div class="columns wide-right">
-                  <RingCard ring={ring} states={states} />
-                  <div class="stack">
-                    <LastBackup cluster={cluster} />
-                    <OperationsChart samples={samples} theme={theme} />
-                  </div>
-                </div>
-                <div class="columns">
-                  <LatencyChart samples={samples} theme={theme} />
-                  <EventFeed events={events} />
-                </div>
-                {isAdmin ? (
-                  <div class="columns">
-                    <KeyExplorer route={route} />
-                    <ConflictList cluster={cluster} />
-                  </div>
-                ) : null}
-              </>
+              <ClusterView {...{ cluster, isUp, nodes, ring, samples, events, theme }} />
             ) : route.view === 'application' ? (
               <ApplicationPage key={route.name} route={route} theme={theme} />
             ) : route.view === 'node' ? (
@@ -152,11 +120,7 @@ function InspectionView({ route, cluster }: { readonly route: Route; readonly cl
   if (route.view === 'slow') return <SlowView />;
   if (route.view === 'connections') return <ConnectionsView />;
   if (!isAdmin) return <p class="card">A viewer sees no values. Log in with an admin key to open this page.</p>;
-  return route.view === 'browse' ? (
-    <KeyBrowser filter={route} databases={cluster?.databases ?? []} />
-  ) : (
-    <KeyExplorer route={route} />
-  );
+  return route.view === 'keys' ? <KeysView route={route} cluster={cluster} /> : null;
 }
 
 function withSample(known: readonly Sample[], sample: Sample): readonly Sample[] {

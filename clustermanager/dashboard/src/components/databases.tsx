@@ -65,13 +65,13 @@ function DatabaseTable({ databases }: { readonly databases: readonly Database[] 
 }
 
 function DatabaseName({ database, name, application, storeDatabase, isRestoring }: Database) {
-  const view = useIsAdmin() ? 'browse' : 'memory';
+  const view = useIsAdmin() ? 'keys' : 'memory';
   return (
     <>
       <a
         href={addressOf(
           application === undefined
-            ? { view, prefix: '', isBase64url: false, database }
+            ? { view, prefix: '', database }
             : { view: 'application', name: application, database: storeDatabase },
         )}
         aria-label={`Database ${name ?? database}`}

@@ -1,5 +1,10 @@
 import { showText } from '../format.js';
-import type { ShownString } from '../store-value.js';
+
+/** A string as the page has shown it. Neither field is set for an absent key. */
+export interface ShownString {
+  readonly value?: string | undefined;
+  readonly valueBase64?: string | undefined;
+}
 
 /** Says that an edit was not stored, and shows what the key holds instead. */
 export function EditConflict({ held: { value, valueBase64 } }: { readonly held: ShownString }) {
@@ -9,7 +14,7 @@ export function EditConflict({ held: { value, valueBase64 } }: { readonly held: 
       <p class="warning">
         Not stored, because the key has changed.{' '}
         {text === undefined
-          ? 'It has expired or was deleted. Storing creates it again.'
+          ? 'It has expired or was deleted. Storing creates it again, without an expiry.'
           : 'It now holds the value below, which Overwrite replaces.'}
       </p>
       {text === undefined ? null : (

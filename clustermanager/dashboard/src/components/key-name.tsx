@@ -1,7 +1,6 @@
-import { base64urlOf } from '../api.js';
 import { byteTextOfKey } from '../byte-text.js';
-import { showText } from '../format.js';
-import { useIsAdmin } from '../role.js';
+import { showName, typedName } from '../key-names.js';
+import { useCanEdit } from '../role.js';
 import { addressOf, type Route } from '../route.js';
 import { DatabaseLabel } from './database-label.js';
 
@@ -23,15 +22,17 @@ export function idOfKey({ database, key, keyBase64, counter }: NamedKey): string
   return JSON.stringify([database, key, keyBase64, counter]);
 }
 
-/** The name as it goes into a link. */
-export function linkedName({ key, keyBase64 }: NamedKey): { readonly name: string; readonly isBase64url: boolean } {
-  return { name: keyBase64 === undefined ? key : base64urlOf(keyBase64), isBase64url: keyBase64 !== undefined };
+interface KeyNameProps {
+  readonly named: NamedKey;
+  readonly to?: Route;
+  /** Shows the prefix of its application too, for a view that searches whole names. */
+  readonly isWhole?: boolean;
 }
 
-/** A key as text. For an administrator it links to the key's page, unless `to` names another. */
-export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?: Route }) {
-  const isAdmin = useIsAdmin();
-  const { database, key, keyBase64, keyCut, counter, application, store } = named;
+/** A key as text. For those who may see values it links to the key's page, unless `to` names another. */
+export function KeyName({ named, to, isWhole = false }: KeyNameProps) {
+  const canEdit = useCanEdit();
+  const { database, key, keyCut, counter, application, store } = named;
   if (key === '')
     return (
       <span class="muted">
@@ -45,18 +46,16 @@ export function KeyName({ named, to }: { readonly named: NamedKey; readonly to?:
         )}
       </span>
     );
-  const text =
-    keyBase64 === undefined
-      ? showText(key.slice(hiddenLength(named)) || key)
-      : `base64:${btoa(atob(keyBase64).slice(hiddenLength(named)))}`;
+  const hidden = isWhole || key.length === hiddenLength(named) ? 0 : hiddenLength(named);
+  const text = showName(byteTextOfKey(named), hidden);
   const isCut = keyCut === true || text.length > SHOWN_CHARACTERS_MAX;
   const name = <code>{isCut ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text}</code>;
-  const route = to ?? (isAdmin ? routeToKey(named) : undefined);
+  const route = to ?? (canEdit ? routeToKey(named) : undefined);
   return (
     <>
       {route === undefined ? name : <a href={addressOf(route)}>{name}</a>}
       {counter === true ? <span class="chip">counter</span> : null}
-      {store === 'main' ? <span class="chip">{application}'s main store</span> : null}
+      {store === 'main' && !isWhole ? <span class="chip">{application}'s main store</span> : null}
       {database === 0 ? null : (
         <span class="chip">
           db <DatabaseLabel database={database} />
@@ -72,13 +71,12 @@ function hiddenLength({ application, store }: NamedKey): number {
 }
 
 function routeToKey(named: NamedKey): Route | undefined {
-  const { name, isBase64url } = linkedName(named);
-  if (named.keyCut === true) return undefined;
-  if (named.application !== undefined && named.store !== undefined) {
-    const page = { view: 'application', name: named.application, database: named.storeDatabase } as const;
-    if (named.counter !== true) return { ...page, key: byteTextOfKey(named).slice(hiddenLength(named)) };
-    return { ...page, tab: 'counters', prefix: isBase64url ? '' : name.slice(hiddenLength(named)) };
-  }
-  if (named.counter === true) return isBase64url ? undefined : { view: 'counter', name };
-  return { view: 'key', key: name, isBase64url, database: named.database };
+  const { application, store, storeDatabase, database, keyCut, counter } = named;
+  if (keyCut === true) return undefined;
+  const name = byteTextOfKey(named).slice(hiddenLength(named));
+  const page =
+    application === undefined || store === undefined
+      ? ({ view: 'keys', database: database || undefined } as const)
+      : ({ view: 'application', name: application, database: storeDatabase } as const);
+  return counter === true ? { ...page, tab: 'counters', prefix: typedName(name) } : { ...page, key: name };
 }

@@ -1,12 +1,15 @@
 import { withQuery } from '../api.js';
+import { prefixOptions } from '../application/store.js';
+import { byteTextOfKey } from '../byte-text.js';
 import type { Usage } from '../documents.js';
 import { showBytes, showCount, showExpiry, showNumberOf, showShare } from '../format.js';
-import { useReport } from '../report.js';
+import { typedName } from '../key-names.js';
 import { useIsAdmin } from '../role.js';
-import { addressOf, filterOptions, goTo, type KeyFilter } from '../route.js';
+import { addressOf, goTo, type KeyFilter } from '../route.js';
+import { useSearchReport } from '../search.js';
 import { TYPE_NAMES } from '../value-types.js';
 import { Bar, type Column, DataTable } from './data-table.js';
-import { idOfKey, KeyName, linkedName } from './key-name.js';
+import { idOfKey, KeyName } from './key-name.js';
 import { PrefixForm } from './prefix-form.js';
 import { Problem } from './problem.js';
 import { Card } from './report-card.js';
@@ -15,7 +18,7 @@ import { Card } from './report-card.js';
 type Group = Usage['prefixes'][0];
 
 const LARGEST_COLUMNS: readonly Column<Usage['largest'][0]>[] = [
-  { label: 'Key', kind: 'wide', cell: (key) => <KeyName named={key} /> },
+  { label: 'Key', kind: 'wide', cell: (key) => <KeyName named={key} isWhole /> },
   { label: 'Type', cell: ({ type }) => TYPE_NAMES[type] ?? type },
   { label: 'Size', kind: 'number', cell: ({ bytes }) => showBytes(bytes) },
   { label: 'Expires', kind: 'number', cell: ({ expiresAt }) => showExpiry(expiresAt) },
@@ -23,21 +26,30 @@ const LARGEST_COLUMNS: readonly Column<Usage['largest'][0]>[] = [
 
 /** What takes the memory: by prefix, and the largest keys. A prefix leads to the groups below it. */
 export function MemoryView({ filter }: { readonly filter: KeyFilter }) {
-  const { answer: usage, problem, isLoading, reload } = useReport<Usage>(withQuery('/usage', filterOptions(filter)));
+  const {
+    answer: usage,
+    problem,
+    isLoading,
+    reload,
+  } = useSearchReport<Usage>(
+    filter.prefix,
+    (prefix) => withQuery('/usage', { database: filter.database, ...prefixOptions(prefix) }),
+    ({ keys }) => keys === 0,
+  );
   const isAdmin = useIsAdmin();
   const ask = (wanted: KeyFilter): void => {
     if (addressOf({ ...wanted, view: 'memory' }) === addressOf({ ...filter, view: 'memory' })) reload();
     else goTo({ ...wanted, view: 'memory' });
   };
   const browse = (
-    <a class="link" href={addressOf({ ...filter, view: 'browse', database: filter.database ?? 0 })}>
+    <a class="link" href={addressOf({ ...filter, view: 'keys' })}>
       Browse these keys
     </a>
   );
   return (
     <div class="columns top">
       <Card title="Memory by prefix" tools={isAdmin && filter.prefix !== '' ? browse : null}>
-        <PrefixForm filter={filter} noDatabase="all" onSubmit={ask} />
+        <PrefixForm filter={filter} onSubmit={ask} />
         <Problem text={problem} />
         <p class="muted" role="status">
           {isLoading ? 'Reading the sizes of all keys…' : usage === undefined ? '' : totalText(usage)}
@@ -89,6 +101,6 @@ function Groups({ usage: { prefixes, other, bytes: total, isExact } }: { readonl
 
 function GroupName({ group }: { readonly group: Group }) {
   if (group.key === '') return <span class="muted">other keys</span>;
-  const { name: prefix, isBase64url } = linkedName(group);
-  return <KeyName named={group} to={{ view: 'memory', prefix, isBase64url, database: group.database }} />;
+  const to = { view: 'memory', prefix: typedName(byteTextOfKey(group)), database: group.database } as const;
+  return <KeyName named={group} to={to} isWhole />;
 }

@@ -1,11 +1,14 @@
-import { useEffect, useState } from 'preact/hooks';
-import { call, messageOf } from '../api.js';
-import type { NodeDocument, Preview } from '../documents.js';
+import { call } from '../api.js';
+import type { NodeDocument, Preview, Ring } from '../documents.js';
 import { showBytes } from '../format.js';
+import { type Report, useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
-import { ConfirmDialog } from './confirm-dialog.js';
+import { ConfirmDialog, type ConfirmDialogProps } from './confirm-dialog.js';
+import { Problem } from './problem.js';
 
 export type ActionKind = 'kill' | 'stop' | 'leave' | 'remove' | 'replace';
+
+const RING_REFRESH_MS = 1000;
 
 interface Words {
   /** The label of the button that opens the dialog. */
@@ -90,8 +93,57 @@ export interface ActionDialogProps {
   readonly onClose: () => void;
 }
 
-/** Asks for confirmation of an action on a node, with a preview of the data that would move. */
-export function ActionDialog({ kind, node, onClose }: ActionDialogProps) {
+/** Asks for confirmation of an action on a node, once it can say what that would do to the cluster. */
+export function ActionDialog(props: ActionDialogProps) {
+  return props.kind === 'kill' || props.kind === 'stop' ? <EndDialog {...props} /> : <MoveDialog {...props} />;
+}
+
+function EndDialog(props: ActionDialogProps) {
+  const { answer, problem, isLoading } = useReport<Ring>('/ring', RING_REFRESH_MS);
+  const { lost = 0, all = 0 } = answer === undefined ? {} : quorumsLost(answer, props.node.number);
+  return (
+    <NodeDialog {...props} isReady={!isLoading}>
+      <Problem text={problem} />
+      {lost === 0 ? null : (
+        <p class="critical" role="alert">
+          {lost === all ? `This stops the cluster: all ${all} partitions` : `${lost} of ${all} partitions`} lose their
+          quorum. Reads and writes of their keys fail until a node is back.
+        </p>
+      )}
+    </NodeDialog>
+  );
+}
+
+/** How many partitions have a majority of serving replicas only with this node. During a move the new replicas need one too. */
+function quorumsLost({ owners, nextOwners, nodes }: Ring, ending: number): { lost: number; all: number } {
+  const serving = nodes.filter(({ state }) => state === 'up').map(({ number }) => number);
+  const staying = serving.filter((number) => number !== ending);
+  const hasQuorum = (partition: number, live: readonly number[]): boolean =>
+    [owners, nextOwners ?? owners].every((lists) => {
+      const replicas = lists[partition] ?? [];
+      return 2 * replicas.filter((replica) => live.includes(replica)).length > replicas.length;
+    });
+  return {
+    lost: owners.filter((_, at) => hasQuorum(at, serving) && !hasQuorum(at, staying)).length,
+    all: owners.length,
+  };
+}
+
+function MoveDialog(props: ActionDialogProps) {
+  const preview = useReport<Preview>(`/topology/preview?kind=${props.kind}&node=${props.node.number}`);
+  return (
+    <NodeDialog {...props} isReady={preview.answer !== undefined}>
+      <Movement preview={preview} />
+    </NodeDialog>
+  );
+}
+
+function NodeDialog({
+  kind,
+  node,
+  children,
+  ...dialog
+}: ActionDialogProps & Pick<ConfirmDialogProps, 'children'> & { readonly isReady: boolean }) {
   const { question, action, path, text } = WORDS[kind];
   const name = `node ${node.number}`;
   const act = async (): Promise<void> => {
@@ -100,27 +152,20 @@ export function ActionDialog({ kind, node, onClose }: ActionDialogProps) {
       throw new Error(`Node ${node.number} still runs. End it on its machine.`);
   };
   return (
-    <ConfirmDialog title={question(name)} action={action(name)} onConfirm={act} onClose={onClose}>
+    <ConfirmDialog {...dialog} title={question(name)} action={action(name)} onConfirm={act}>
       <p>
         <strong>{node.address}</strong>
         {node.pid === undefined ? '' : `, process ${node.pid}`}
       </p>
       <p>{text}</p>
-      {kind === 'leave' || kind === 'remove' ? <Movement query={`kind=${kind}&node=${node.number}`} /> : null}
+      {children}
     </ConfirmDialog>
   );
 }
 
-/** Previews the data that a reconfiguration would move, and its cost. */
-export function Movement({ query }: { readonly query: string }) {
-  const [preview, setPreview] = useState<Preview>();
-  const [problem, setProblem] = useState('');
-  useEffect(() => {
-    call<Preview>('GET', `/topology/preview?${query}`).then(setPreview, (error: unknown) =>
-      setProblem(messageOf(error)),
-    );
-  }, [query]);
-  if (problem !== '') return <p class="problem">{problem}</p>;
+/** The data that a reconfiguration would move and its cost, or why it would be refused. */
+export function Movement({ preview: { answer: preview, problem } }: { readonly preview: Report<Preview> }) {
+  if (problem !== '') return <Problem text={problem} />;
   if (preview === undefined) return <p class="muted">Working out what would move…</p>;
   const { copies, bytes, replicas, replicationFactor, withoutQuorum, waits } = preview;
   return (

@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ClusterEvent, NodeDocument, Sample } from '../documents.js';
 import { showBytes, showCount, showDay, showIfKnown, showSeconds, showShare } from '../format.js';
 import type { Theme } from '../theme.js';
-import { OperationsChart } from './charts.js';
+import { MemoryChart, OperationsChart } from './charts.js';
 import { EventFeed } from './event-feed.js';
 import { LimitList } from './headroom.js';
 import { ActionDialog, type ActionKind, NodeButtons } from './node-actions.js';
@@ -67,8 +67,9 @@ export function NodePage({ name, nodes, samples, events, theme }: NodePageProps)
       </section>
       <div class="columns">
         <OperationsChart samples={samples} node={node.number} theme={theme} />
-        <EventFeed events={events.filter((event) => event.node === node.number)} />
+        <MemoryChart samples={samples} node={node.number} theme={theme} />
       </div>
+      <EventFeed events={events.filter((event) => event.node === node.number)} />
     </>
   );
 }

@@ -1,16 +1,15 @@
 import { useContext, useLayoutEffect, useState } from 'preact/hooks';
+import { byteTextOf, readableBytes } from '../byte-text.js';
 import type { KeyFilter } from '../route.js';
 import { KnownApplications, useOwner } from './database-label.js';
 
 export interface PrefixFormProps {
   readonly filter: KeyFilter;
-  /** What an empty database field means. */
-  readonly noDatabase: string;
   readonly onSubmit: (filter: KeyFilter) => void;
 }
 
 /** Asks for a prefix and a Redis database. */
-export function PrefixForm({ filter, noDatabase, onSubmit }: PrefixFormProps) {
+export function PrefixForm({ filter, onSubmit }: PrefixFormProps) {
   const [prefix, setPrefix] = useState(filter.prefix);
   const [database, setDatabase] = useState(`${filter.database ?? ''}`);
   useLayoutEffect(() => {
@@ -19,8 +18,7 @@ export function PrefixForm({ filter, noDatabase, onSubmit }: PrefixFormProps) {
   }, [filter.prefix, filter.database]);
   const submit = (event: Event): void => {
     event.preventDefault();
-    const isBase64url = filter.isBase64url && prefix === filter.prefix;
-    onSubmit({ prefix, isBase64url, database: database === '' ? undefined : Number(database) });
+    onSubmit({ prefix, database: database === '' ? undefined : Number(database) });
   };
   return (
     <form class="key-form" onSubmit={submit}>
@@ -29,10 +27,10 @@ export function PrefixForm({ filter, noDatabase, onSubmit }: PrefixFormProps) {
         placeholder="Prefix, such as user:"
         autocapitalize="none"
         spellcheck={false}
-        value={prefix}
-        onInput={(event) => setPrefix(event.currentTarget.value)}
+        value={readableBytes(prefix)}
+        onInput={(event) => setPrefix(byteTextOf(event.currentTarget.value))}
       />
-      <DatabaseField value={database} placeholder={noDatabase} onInput={setDatabase} />
+      <DatabaseField value={database} onInput={setDatabase} />
       <button type="submit" class="primary">
         Show
       </button>
@@ -40,13 +38,12 @@ export function PrefixForm({ filter, noDatabase, onSubmit }: PrefixFormProps) {
   );
 }
 
-export interface DatabaseFieldProps {
+interface DatabaseFieldProps {
   readonly value: string;
-  readonly placeholder: string;
   readonly onInput: (value: string) => void;
 }
 
-export function DatabaseField({ value, placeholder, onInput }: DatabaseFieldProps) {
+function DatabaseField({ value, onInput }: DatabaseFieldProps) {
   const applications = useContext(KnownApplications);
   const { firstDatabase: first = 0, databases = 256 } = useOwner(Number(value)) ?? {};
   return (
@@ -67,7 +64,7 @@ export function DatabaseField({ value, placeholder, onInput }: DatabaseFieldProp
         type="number"
         min={0}
         max={databases - 1}
-        placeholder={placeholder}
+        placeholder="all"
         value={value && Number(value) - first}
         onInput={({ currentTarget: { value: typed } }) =>
           onInput(first === 0 ? typed : `${first + Math.min(Math.abs(Number(typed)), databases - 1)}`)

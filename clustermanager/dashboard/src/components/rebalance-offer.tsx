@@ -1,5 +1,7 @@
 import { useState } from 'preact/hooks';
 import { call } from '../api.js';
+import type { Preview } from '../documents.js';
+import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { Movement } from './node-actions.js';
@@ -24,18 +26,24 @@ export function RebalanceOffer({ reason }: { readonly reason: keyof typeof EFFEC
           Rebalance
         </button>
       ) : null}
-      {isAsked ? (
-        <ConfirmDialog
-          title="Rebalance the cluster?"
-          action="Rebalance"
-          tone="primary"
-          onConfirm={() => call('POST', '/topology/rebalance')}
-          onClose={() => setAsked(false)}
-        >
-          <p>That {EFFECTS[reason]}. Reads and writes go on meanwhile.</p>
-          {reason === 'order' ? null : <Movement query="kind=rebalance" />}
-        </ConfirmDialog>
-      ) : null}
+      {isAsked ? <RebalanceDialog reason={reason} onClose={() => setAsked(false)} /> : null}
     </div>
+  );
+}
+
+function RebalanceDialog({ reason, onClose }: { readonly reason: keyof typeof EFFECTS; readonly onClose: () => void }) {
+  const preview = useReport<Preview>('/topology/preview?kind=rebalance');
+  return (
+    <ConfirmDialog
+      title="Rebalance the cluster?"
+      action="Rebalance"
+      tone="primary"
+      isReady={preview.answer !== undefined}
+      onConfirm={() => call('POST', '/topology/rebalance')}
+      onClose={onClose}
+    >
+      <p>That {EFFECTS[reason]}. Reads and writes go on meanwhile.</p>
+      {reason === 'order' && preview.problem === '' ? null : <Movement preview={preview} />}
+    </ConfirmDialog>
   );
 }

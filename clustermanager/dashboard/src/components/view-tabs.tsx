@@ -1,15 +1,13 @@
 import { useIsAdmin } from '../role.js';
 import { addressOf, type Route } from '../route.js';
 
-const ALL_KEYS = { prefix: '', isBase64url: false };
-
 /** Each tab with its route, and the other views that belong to it. */
 const TABS: readonly (readonly [label: string, route: Route, ...below: Route['view'][]])[] = [
   ['Cluster', { view: 'cluster' }, 'node'],
   ['Applications', { view: 'applications' }],
   ['Databases', { view: 'databases' }],
-  ['Keys', { view: 'browse', ...ALL_KEYS, database: 0 }, 'key', 'counter'],
-  ['Memory', { view: 'memory', ...ALL_KEYS, database: undefined }],
+  ['Keys', { view: 'keys' }],
+  ['Memory', { view: 'memory', prefix: '', database: undefined }],
   ['Activity', { view: 'activity' }],
   ['Slow requests', { view: 'slow' }],
   ['Connections', { view: 'connections' }],
@@ -19,7 +17,7 @@ export function ViewTabs({ view }: { readonly view: Route['view'] }) {
   const isAdmin = useIsAdmin();
   return (
     <nav class="tabs" aria-label="Views">
-      {TABS.filter(([, route]) => isAdmin || route.view !== 'browse').map(([label, route, ...below]) => (
+      {TABS.filter(([, route]) => isAdmin || route.view !== 'keys').map(([label, route, ...below]) => (
         <a
           key={label}
           href={addressOf(route)}

@@ -3,6 +3,7 @@ import type { RangeRow } from '@memdb/client';
 import { clusterLocks, inParallel } from '@memdb/client/tools';
 import { byteText, textBytes } from '@memdb/protocol';
 import { CounterSearches } from '../../cluster/counter-searches.js';
+import { countFolders } from '../../cluster/folder-counts.js';
 import { dataLink, type ManagerContext } from '../../context.js';
 import { KEY_LISTING_TIME_MS_MAX } from '../../limits.js';
 import {
@@ -21,52 +22,60 @@ import { REPORT_TIMEOUT } from './inspection.js';
 import { describeNames } from './key-browser.js';
 
 type TreeLevel = z.infer<typeof treeLevelSchema>;
+type CounterList = z.infer<typeof counterListSchema>;
+type LockList = z.infer<typeof lockListSchema>;
 
 const ROWS_PER_PAGE = 100;
 const READS_IN_FLIGHT = 16;
 /** The size of a string costs a read of its value. After this time, the further keys of a level go without. */
 const SIZES_MS_MAX = 400;
 
-const treeRoute = route({
-  method: 'get',
-  path: '/applications/{name}/tree',
-  operationId: 'readTreeLevel',
-  summary: 'The folders and keys below a prefix in one of its stores, in order. The first request builds an index',
-  request: { params: applicationParameter, query: treeQuery },
-  responses: responses(treeLevelSchema, 'up to a hundred rows'),
-});
+const LISTINGS = {
+  tree: {
+    summary: 'The folders and keys below a prefix in one store, in order. The first request builds an index',
+    query: treeQuery,
+    responses: responses(treeLevelSchema, 'up to a hundred rows'),
+  },
+  counters: {
+    summary: 'Counters with their values; ask again while it is searching',
+    query: counterListQuery,
+    responses: responses(counterListSchema, 'the first hundred by name'),
+  },
+  locks: {
+    summary: 'Held locks, with their holders and waiters',
+    query: lockListQuery,
+    responses: responses(lockListSchema, 'the first hundred by name'),
+  },
+};
 
-const countersRoute = route({
-  method: 'get',
-  path: '/applications/{name}/counters',
-  operationId: 'listApplicationCounters',
-  summary: 'Its counters with their values; ask again while it is searching',
-  request: { params: applicationParameter, query: counterListQuery },
-  responses: responses(counterListSchema, 'the first hundred by name'),
-});
-
-const locksRoute = route({
-  method: 'get',
-  path: '/applications/{name}/locks',
-  operationId: 'listApplicationLocks',
-  summary: 'Its held locks, with their holders and waiters',
-  request: { params: applicationParameter, query: lockListQuery },
-  responses: responses(lockListSchema, 'the first hundred by name'),
-});
-
-/** Registers the routes that list the keys, counters and locks of an application. */
+/** Registers the routes that list the keys, counters and locks of an application, and those of the whole cluster. */
 export function registerApplicationData(api: Api, context: ManagerContext): void {
+  const register = <Name extends keyof typeof LISTINGS>(
+    name: Name,
+    [ofApplication, ofCluster]: readonly [string, string],
+    list: (place: AskedPlace, query: z.infer<(typeof LISTINGS)[Name]['query']>) => Promise<object>,
+  ): void => {
+    const { query, ...common } = LISTINGS[name as 'locks'];
+    const scopes = [
+      {
+        path: `/applications/{name}/${name}`,
+        operationId: ofApplication,
+        request: { params: applicationParameter, query },
+      },
+      { path: `/${name}`, operationId: ofCluster, request: { query } },
+    ];
+    for (const scope of scopes)
+      api.openapi(route({ method: 'get', ...common, ...scope }), async (request) => {
+        const asked = request.req.valid('query');
+        const place = prefixOf(context, { ...asked, application: request.req.param('name') });
+        return request.json(await list(place, asked as never), 200) as never;
+      });
+  };
   const searches = new CounterSearches(context.world);
-  api.openapi(treeRoute, async (request) => {
-    const query = request.req.valid('query');
-    const place = prefixOf(context, { ...query, application: request.req.valid('param').name });
-    return request.json(await readLevel(context, place, query), 200);
-  });
-  api.openapi(countersRoute, async (request) => {
-    const query = request.req.valid('query');
-    const place = prefixOf(context, { ...query, application: request.req.valid('param').name });
+  register('tree', ['readTreeLevel', 'readClusterTreeLevel'], (place, query) => readLevel(context, place, query));
+  register('counters', ['listApplicationCounters', 'listCounters'], async (place, { fresh }): Promise<CounterList> => {
     const client = dataLink(context).open;
-    const { names, ...search } = await searches.find(client, byteText(place.name), query.fresh === 'true');
+    const { names, ...search } = await searches.find(client, byteText(place.name), fresh === 'true');
     const counters = await inParallel(names.slice(0, ROWS_PER_PAGE), READS_IN_FLIGHT, async (text) => {
       const name = textBytes(text);
       const parts = await client.counter(name).parts({ consistency: 'quorum' });
@@ -74,25 +83,22 @@ export function registerApplicationData(api: Api, context: ManagerContext): void
       const expiresAt = parts.at(-1)?.expiresAt?.toISOString() ?? null;
       return parts.length === 0 ? [] : [{ ...showName(place, name), value, expiresAt }];
     });
-    return request.json({ counters: counters.flat(), hasMore: search.found > ROWS_PER_PAGE, ...search }, 200);
+    return { counters: counters.flat(), hasMore: search.found > ROWS_PER_PAGE, ...search };
   });
-  api.openapi(locksRoute, async (request) => {
-    const place = prefixOf(context, { ...request.req.valid('query'), application: request.req.valid('param').name });
+  register('locks', ['listApplicationLocks', 'listLocks'], async (place): Promise<LockList> => {
     const report = await clusterLocks(context.link.open, place.name, REPORT_TIMEOUT);
-    const locks = report.locks.map(({ name, ...line }) => ({ ...showName(place, name), ...line }));
-    return request.json({ ...report, locks }, 200);
+    return { ...report, locks: report.locks.map(({ name, ...line }) => ({ ...showName(place, name), ...line })) };
   });
 }
 
 async function readLevel(
   context: ManagerContext,
   place: AskedPlace,
-  { delimiter = ':', reverse, cursor }: z.infer<typeof treeQuery>,
+  { delimiter = ':', reverse, counts, cursor }: z.infer<typeof treeQuery>,
 ): Promise<TreeLevel> {
   const options = { prefix: place.name, delimiter, cursor, reverse: reverse === 'true', values: false };
-  const range = dataLink(context)
-    .open.database(place.database)
-    .rangeBytes({ ...options, limit: ROWS_PER_PAGE });
+  const store = dataLink(context).open.database(place.database);
+  const range = store.rangeBytes({ ...options, limit: ROWS_PER_PAGE });
   const endAtMs = context.world.monotonicMs() + KEY_LISTING_TIME_MS_MAX;
   const rows: RangeRow<Uint8Array>[] = [];
   let isBuilding = false;
@@ -102,19 +108,27 @@ async function readLevel(
     rows.push(...page.rows);
     isBuilding = page.isBuilding;
   } while (context.world.monotonicMs() < endAtMs);
-  return { rows: await describeRows(context, place, rows), isBuilding, cursor: range.cursor ?? null };
+  const folders = counts === 'true' ? rows.filter(({ isFolder }) => isFolder).map(({ key }) => byteText(key)) : [];
+  const [described, counted] = await Promise.all([
+    describeRows(context, place, rows),
+    countFolders(store, place.name, folders, context.world),
+  ]);
+  const withCounts = rows.flatMap(({ key }, at) =>
+    (described[at] ?? []).map((row) => ({ ...row, ...counted.get(byteText(key)) })),
+  );
+  return { rows: withCounts, isBuilding, cursor: range.cursor ?? null };
 }
 
-async function describeRows(
+/** A key that has gone meanwhile gets no row. */
+function describeRows(
   context: ManagerContext,
   place: AskedPlace,
   rows: readonly RangeRow<Uint8Array>[],
-): Promise<TreeLevel['rows']> {
+): Promise<TreeLevel['rows'][]> {
   const endAtMs = context.world.monotonicMs() + SIZES_MS_MAX;
-  const described = await inParallel(rows, READS_IN_FLIGHT, async ({ key, isFolder, collection = 'string' }) =>
+  return inParallel(rows, READS_IN_FLIGHT, async ({ key, isFolder, collection = 'string' }) =>
     isFolder || context.world.monotonicMs() >= endAtMs
       ? [{ ...showName(place, key), type: isFolder ? 'folder' : collection }]
       : describeNames(context, place, [key]),
   );
-  return described.flat();
 }

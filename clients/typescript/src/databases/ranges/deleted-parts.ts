@@ -1,6 +1,6 @@
 import { textBytes } from '@memdb/protocol';
 import { badArgument } from '../../request/failures.js';
-import { SEPARATOR } from '../../request/part-separator.js';
+import { SEPARATOR } from '../../request/part-text.js';
 import { textOf } from '../../request/text.js';
 
 /** The bounds of a deletion, with one character for each byte. */

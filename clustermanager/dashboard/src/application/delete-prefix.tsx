@@ -1,26 +1,22 @@
-import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { call, messageOf, prefixPath, withQuery } from '../api.js';
-import type { PrefixStep } from '../documents.js';
-import { showNumberOf, showText } from '../format.js';
-import type { KeyFilter } from '../route.js';
-import { ConfirmDialog } from './confirm-dialog.js';
-import { DatabaseLabel } from './database-label.js';
-import { LockWarning } from './lock-warning.js';
-import { Problem } from './problem.js';
+import { call, messageOf, withQuery } from '../api.js';
+import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { LockWarning } from '../components/lock-warning.js';
+import { Problem } from '../components/problem.js';
+import type { PrefixStep, Usage } from '../documents.js';
+import { showBytes, showNumberOf } from '../format.js';
+import { showName } from '../key-names.js';
+import { useReport } from '../report.js';
+import { pathOfPrefix, prefixOptions, type Store, storeName, storeOptions } from './store.js';
 
 interface DeletePrefixProps {
-  readonly filter: KeyFilter;
-  /** With it, `filter` has this application's own prefix and database. */
-  readonly application?: string;
-  /** Names the keys, if not as the cluster does. */
-  readonly subject?: ComponentChildren;
+  readonly store: Store;
+  readonly prefix: string;
   readonly onClose: () => void;
 }
 
 /** Counts the keys with a prefix, asks for confirmation, and deletes them. Closing it stops after the current step. */
-export function DeletePrefix({ filter, application, subject, onClose }: DeletePrefixProps) {
-  const { prefix, isBase64url, database } = filter;
+export function DeletePrefix({ store, prefix, onClose }: DeletePrefixProps) {
   const [counted, setCounted] = useState(0);
   const [isCounted, setIsCounted] = useState(false);
   const [hasLocks, setHasLocks] = useState(false);
@@ -32,10 +28,7 @@ export function DeletePrefix({ filter, application, subject, onClose }: DeletePr
     let cursor: string | null | undefined;
     while (cursor !== null && !isClosed.current) {
       onProgress(keys);
-      const step: PrefixStep = await call(
-        method,
-        withQuery(prefixPath(prefix, isBase64url), { application, database, cursor }),
-      );
+      const step: PrefixStep = await call(method, withQuery(pathOfPrefix(store, prefix), { cursor }));
       if (step.hasLocks) setHasLocks(true);
       keys += step.keys;
       cursor = step.cursor;
@@ -61,13 +54,9 @@ export function DeletePrefix({ filter, application, subject, onClose }: DeletePr
       onClose={onClose}
     >
       <p class="why">
-        {subject ?? (
-          <>
-            <code>{isBase64url ? `base64url:${prefix}` : showText(prefix)}</code> in database{' '}
-            <DatabaseLabel database={database ?? 0} />
-          </>
-        )}
+        <code>{showName(prefix)}</code> in {storeName(store)}
       </p>
+      {store.space === undefined ? <Size store={store} prefix={prefix} /> : null}
       {hasLocks ? <LockWarning subject="A held lock is among them." /> : null}
       <p role="status">
         {deleted !== undefined
@@ -78,5 +67,18 @@ export function DeletePrefix({ filter, application, subject, onClose }: DeletePr
       </p>
       <Problem text={problem} />
     </ConfirmDialog>
+  );
+}
+
+function Size({ store, prefix }: Omit<DeletePrefixProps, 'onClose'>) {
+  const isMain = store.database === undefined;
+  const main = store.application === undefined ? { database: 0 } : { store: 'main' };
+  const options = { ...storeOptions(store), ...(isMain && main), ...prefixOptions(prefix) };
+  const { answer } = useReport<Usage>(withQuery('/usage', options));
+  return (
+    <p>
+      {answer && `They take ${showBytes(answer.bytes)}. `}
+      {isMain ? 'A space counts as one key, and is dropped with all the keys in it.' : ''}
+    </p>
   );
 }

@@ -1,0 +1,415 @@
+import { existsSync } from 'node:fs';
+import { type Client, keyOf } from '@memdb/client';
+import test, { type ExecutionContext } from 'ava';
+import type { Locator, Page } from 'playwright-core';
+import type { Document } from '../e2e/manager-api.js';
+import { ProgramTeardown } from '../e2e/teardown.js';
+import { CHROMIUM, DashboardStage, type Programs, treeName } from './stage.js';
+
+// All tests share one cluster and one page. The last one kills nodes.
+
+const SHOP = '#/applications/shop';
+const DESKTOP = { width: 1440, height: 900 };
+const teardown = new ProgramTeardown();
+const pageErrors: string[] = [];
+let stage: DashboardStage;
+let page: Page;
+/** A client outside of all applications. */
+let db: Client;
+let shop: Programs;
+
+test.before(async () => {
+  if (!existsSync(CHROMIUM)) return;
+  stage = await DashboardStage.start(teardown);
+  [db, shop] = await Promise.all([stage.dev.connect(), stage.createApplication('shop', '16MiB')]);
+  page = await stage.open('#/slow', { permissions: ['clipboard-read', 'clipboard-write'] });
+  page.on('pageerror', ({ message }) => pageErrors.push(message));
+});
+test.after.always(() => teardown.end());
+
+function inBrowser(title: string, steps: (t: ExecutionContext) => Promise<void>): void {
+  test.serial(title, async (t) => {
+    if (!existsSync(CHROMIUM)) {
+      t.log(`skipped: ${CHROMIUM} is not installed`);
+      return t.pass();
+    }
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await page.setViewportSize(DESKTOP);
+    await visit('#/slow');
+    await page.getByRole('heading', { name: 'Slow requests' }).waitFor();
+    await steps(t).catch(async (error: unknown) => {
+      t.log((await page.locator('main').innerText()).replace(/^Database \d+ .*\n/gm, ''));
+      throw error;
+    });
+    t.deepEqual(pageErrors.splice(0), []);
+  });
+}
+
+const visit = (fragment: string) => page.goto(`${stage.api.url}/${fragment}`);
+const button = (name: string, within: Locator | Page = page) => within.getByRole('button', { name, exact: true });
+const press = (name: string) => button(name).click();
+const dialog = () => page.getByRole('dialog');
+const shown = (text: string | RegExp, within: Locator | Page = page) => within.getByText(text).first().waitFor();
+const valueIs = (text: string) => page.getByRole('region', { name: 'Value' }).getByText(text).waitFor();
+const field = () => page.getByLabel('New value');
+const treeRow = (name: string) => treeName(page, name).locator('..');
+const treeNames = () => page.locator('.tree-name').allTextContents();
+const numbered = (prefix: string, count: number) =>
+  Array.from({ length: count }, (_, at) => [`${prefix}${10_000 + at}`, 'x'] as const);
+
+async function confirm(name: string): Promise<void> {
+  await button(name, dialog()).click();
+  await dialog().waitFor({ state: 'hidden' });
+}
+
+/** Searches, and gives the names that the tree then lists. */
+async function search(text: string, awaited: string): Promise<string[]> {
+  await page.getByLabel('Prefix').fill(text);
+  await page.keyboard.press('Enter');
+  await page.locator('.tree-item[aria-level="1"]').getByText(awaited, { exact: true }).waitFor();
+  await page.locator('.tree').getByText('Loading…').waitFor({ state: 'hidden' });
+  return treeNames();
+}
+
+/** The next request to that route is applied, but the page gets no answer. */
+function loseReply(route: string): Promise<unknown> {
+  let isLost = false;
+  return page.route(`**/${route}?*`, async (request) => {
+    if (isLost || request.request().method() !== 'POST') return request.fallback();
+    isLost = true;
+    await request.fetch();
+    await request.abort();
+  });
+}
+
+for (const [where, fragment, storeOf] of [
+  ['outside applications', '#/keys?', () => db],
+  ['in an atomic database', '#/keys?database=200&', () => db.database(200)],
+] as const) {
+  inBrowser(`an edit ${where} keeps carriage returns, and an expiry that was set meanwhile`, async (t) => {
+    await storeOf().set('text', 'line1\r\nline2\nline3\r\n');
+    await visit(`${fragment}key=text`);
+    await press('Edit');
+    await field().press('Control+End');
+    await page.keyboard.type('line4\n');
+    await storeOf().set('text', 'line1\r\nline2\nline3\r\n', { ttlMs: 3_600_000 });
+    const { expiresAt } = await storeOf().getVersion('text');
+    await press('Store');
+    await valueIs('line4');
+    t.like(await storeOf().getVersion('text'), { value: 'line1\r\nline2\nline3\r\nline4\r\n', expiresAt });
+    await page.getByText('Explain', { exact: true }).click();
+    await page.getByRole('columnheader', { name: 'Promised' }).waitFor();
+    t.is(await page.locator('.replicas tbody tr').count(), 3);
+  });
+}
+
+inBrowser('a double-click on Store, and a repeat after a lost reply, store once and report no conflict', async (t) => {
+  await db.set('twice', 'first');
+  await visit('#/keys?key=twice');
+  await press('Edit');
+  await field().fill('second');
+  await button('Store').dblclick();
+  await valueIs('second');
+  await loseReply('cas');
+  await press('Edit');
+  await field().fill('third');
+  await press('Store');
+  await shown('The manager does not answer');
+  await press('Store');
+  await button('Edit').waitFor();
+  t.deepEqual([await db.get('twice'), await page.locator('.editor').count()], ['third', 0]);
+
+  await db.list('queue').pushLast('a\r\nb');
+  await visit('#/keys?key=queue');
+  await press('Edit');
+  await page.getByLabel('Element', { exact: true }).press('Control+End');
+  await page.keyboard.type('c');
+  await confirm('Store');
+  await loseReply('elements');
+  await press('Add element');
+  await page.getByLabel('Element', { exact: true }).fill('once');
+  await press('Store');
+  await shown('The manager does not answer', dialog());
+  await confirm('Store');
+  t.deepEqual(await db.list('queue').range(0, -1), ['a\r\nbc', 'once']);
+});
+
+inBrowser('a key gets an expiry of any length, and leaves the page when that has passed', async (t) => {
+  await shop.db.set('brief', 'soon gone');
+  await visit(`${SHOP}?key=brief`);
+  await press('Expiry…');
+  await page.getByLabel('Expires in').fill('90');
+  await page.getByLabel('Unit').selectOption('days');
+  await confirm('Set expiry');
+  await shown(/^in (89 d 23|90 d 0) h$/);
+  await treeName(page, 'brief').waitFor();
+  await press('Expiry…');
+  await page.getByLabel('Expires in').fill('1.5');
+  await page.getByLabel('Unit').selectOption('seconds');
+  await confirm('Set expiry');
+  await shown("There is no such key in shop's main store");
+  t.deepEqual([await page.getByText('soon gone').count(), await treeName(page, 'brief').count()], [0, 0]);
+});
+
+inBrowser('an open key whose watch is silent says that it is not followed', async (t) => {
+  const clocked = await stage.open('#/slow');
+  await clocked.clock.install();
+  await clocked.route('**/v1/watch?*', () => {});
+  await Promise.all([clocked.waitForRequest('**/v1/watch?*'), clocked.goto(`${stage.api.url}/#/keys?key=silent`)]);
+  await clocked.clock.fastForward(15_000);
+  await t.notThrowsAsync(shown('Changes by others are not shown now. The manager does not answer.', clocked));
+  await clocked.close();
+});
+
+inBrowser('setting the expiry of a key that was deleted meanwhile is an error', async (t) => {
+  await shop.db.set('doomed', 'x');
+  await visit(`${SHOP}?key=doomed`);
+  await press('Expiry…');
+  await page.getByLabel('Expires in').fill('1');
+  await shop.db.delete('doomed');
+  await press('Set expiry');
+  t.regex(
+    await dialog().getByRole('alert').innerText(),
+    /^No expiry was set, because the key has expired or was deleted/,
+  );
+});
+
+inBrowser('keys and counters with parts are shown, searched and made as their parts', async (t) => {
+  const date = new Date('2027-01-31T09:05:00Z');
+  const keys = [keyOf('user', 42), keyOf('user', '42'), keyOf('user', 420), keyOf('user', 'a:b c', date), 'user:42'];
+  await shop.db.setMany(keys.map((key) => [key, `value of ${key}`] as const));
+  await shop.db.counter(keyOf('visits', 7)).add(5n);
+  await visit(SHOP);
+  await treeName(page, 'user ›').click();
+  await treeName(page, 'user › "a:b c" ›').click();
+  await treeName(page, `user › "a:b c" › ${date.toISOString()}`).waitFor();
+  t.deepEqual(await treeNames(), ['user ›', '42', '420', '"42"', '"a:b c" ›', date.toISOString(), 'user:']);
+  t.deepEqual(await search('user:42', 'user › "42"'), ['user:42', 'user › 42', 'user › "42"']);
+  await treeName(page, 'user › 42').click();
+  await valueIs(`value of ${keyOf('user', 42)}`);
+  await page.getByRole('heading', { name: 'user › 42' }).waitFor();
+  const dated = `user › "a:b c" › ${date.toISOString()}`;
+  t.deepEqual(await search('user › "a:b c" › 2027-01', dated), [dated]);
+  await press('Add key');
+  await page.getByLabel('Its name in').fill('user › 7');
+  await confirm('Continue');
+  await field().fill('made');
+  await press('Store');
+  await valueIs('made');
+  t.is(await shop.db.get(keyOf('user', 7)), 'made');
+
+  await visit(`${SHOP}?tab=counters&prefix=visits:7`);
+  await button('Add…', page.getByRole('row', { name: 'visits › 7' })).click();
+  await page.getByLabel('Amount').fill('-2');
+  await confirm('Add');
+  t.is(await shop.db.counter(keyOf('visits', 7)).get(), 3n);
+});
+
+inBrowser(
+  'a space opens like a folder, and its keys are searched, edited and added; it expires and is dropped',
+  async (t) => {
+    const name = keyOf('tenant', 'acme');
+    const acme = shop.db.space(name);
+    await acme.setMany([
+      ['plan', 'free'],
+      ['user:1', 'Ada'],
+      ['user:2', 'Bob'],
+    ]);
+    await acme.hash('cart').set('tea', '2');
+    await visit(`${SHOP}?prefix=tenant:`);
+    await shown('4 keys', treeRow('tenant › acme'));
+    await treeName(page, 'tenant › acme').click();
+    await shown('2 keys', treeRow('user:'));
+    t.deepEqual(await treeNames(), ['cart', 'plan', 'user:']);
+    await treeName(page, 'plan').click();
+    await valueIs('free');
+    await acme.set('plan', 'trial', { ttlMs: 3_600_000 });
+    await valueIs('trial');
+    await press('Edit');
+    await field().fill('paid');
+    await press('Store');
+    await valueIs('paid');
+    t.truthy((await acme.getVersion('plan')).expiresAt);
+    await page.getByText('Explain', { exact: true }).click();
+    await shown('Its space is stored as one key.');
+    await treeName(page, 'cart').click();
+    await shown('Hash of 1 element');
+    await press('Edit');
+    await page.getByLabel('Value', { exact: true }).fill('3');
+    await confirm('Store');
+    await press('Add key');
+    await page.getByLabel('Its name in the space tenant › acme').fill('note');
+    await confirm('Continue');
+    await field().fill('new');
+    await press('Store');
+    await valueIs('new');
+    await treeName(page, 'user:').click();
+    await page.keyboard.press('Delete');
+    await confirm('Delete 2 keys');
+    t.deepEqual(await search('p', 'plan'), ['plan']);
+    t.deepEqual(
+      [await acme.get('plan'), await acme.hash('cart').get('tea'), await acme.get('note'), await shop.db.get('note')],
+      ['paid', '3', 'new', undefined],
+    );
+
+    await press('Leave the space');
+    await shown('It has 3 keys.');
+    await press('Expiry…');
+    await page.getByLabel('Expires in').fill('2');
+    await confirm('Set expiry');
+    t.truthy(await acme.expiresAt());
+    await press('Drop the space');
+    await shown(/^It has \d+ B in 3 keys\./, dialog());
+    await confirm('Drop');
+    t.deepEqual(await acme.size(), { keys: 0, bytes: 0 });
+  },
+);
+
+inBrowser('a search finds each name that the views of the whole cluster list', async (t) => {
+  await shop.db.set(keyOf('found', 1), 'x');
+  await visit('#/keys');
+  await treeName(page, 'shop:').click();
+  await treeName(page, 'shop:found ›').click();
+  await treeName(page, 'shop:found › 1').waitFor();
+  t.deepEqual(await search('shop:found:1', 'shop:found › 1'), ['shop:found › 1']);
+  await page.getByRole('link', { name: 'Memory' }).click();
+  await page.getByRole('link', { name: 'shop:', exact: true }).click();
+  await page.getByRole('link', { name: 'shop:found ›', exact: true }).click();
+  await shown(/ in 1 key, /);
+  t.is(await page.getByLabel('Prefix', { exact: true }).inputValue(), 'shop:found ›');
+  await page.getByRole('link', { name: 'shop:found › 1' }).click();
+  await page.getByRole('heading', { name: 'found › 1', exact: true }).waitFor();
+});
+
+inBrowser('folders show how many keys they have, and a link shows a key beyond the first hundred', async (t) => {
+  await shop.db.setMany([...numbered('f:a:', 130), ...numbered('f:b:deep:', 2), ...numbered('g:', 1001)]);
+  await visit(`${SHOP}?prefix=f:`);
+  await shown('130 keys', treeRow('f:a:'));
+  await shown('2 keys', treeRow('f:b:'));
+  await visit(`${SHOP}?prefix=g&key=g:10900`);
+  await shown('over 1,000 keys', treeRow('g:'));
+  const selected = page.getByRole('treeitem', { selected: true });
+  await shown('10900', selected);
+  t.true(await isInView(selected));
+  t.is((await treeNames()).length, 102);
+});
+
+async function isInView(element: Locator): Promise<boolean> {
+  const [box, view] = [await element.boundingBox(), page.viewportSize()];
+  if (box === null || view === null) return false;
+  return box.x >= 0 && box.y >= 0 && box.x + box.width <= view.width && box.y + box.height <= view.height + 1;
+}
+
+inBrowser('an edit that is not stored outlasts the selection of another key', async (t) => {
+  await db.setMany([
+    ['draft:1', 'one'],
+    ['draft:2', 'two'],
+  ]);
+  await visit('#/keys?prefix=draft:&key=draft:1');
+  await press('Edit');
+  await field().fill('unsaved');
+  await treeName(page, 'draft:2').click();
+  await valueIs('two');
+  await page.getByText('is not stored yet').getByRole('link', { name: 'draft:1' }).click();
+  t.is(await field().inputValue(), 'unsaved');
+  await press('Store');
+  await valueIs('unsaved');
+  await press('Close the key');
+  await shown('Select a key');
+  t.deepEqual([await db.get('draft:1'), await page.getByText('is not stored yet').count()], ['unsaved', 0]);
+});
+
+inBrowser(
+  "removing the only element of a list's last page shows the page before, and any score is edited",
+  async (t) => {
+    await shop.redis.rpush('list', ...Array.from({ length: 51 }, (_, at) => `element ${at}`));
+    await visit(`${SHOP}?database=0&key=list`);
+    await press('Next');
+    await shown('element 50');
+    await press('Remove');
+    await confirm('Remove');
+    await shown('element 49');
+    await shop.redis.zadd('scores', '1e200', 'huge');
+    await visit(`${SHOP}?database=0&key=scores`);
+    await shown('1e+200');
+    await press('Edit');
+    await page.getByLabel('Member').fill('renamed');
+    await confirm('Store');
+    t.deepEqual(await shop.redis.zrange('scores', '0', '-1', 'WITHSCORES'), ['renamed', '1e+200']);
+  },
+);
+
+inBrowser(
+  'a limit below the use, and a removal, show the size and need the name; the first page shows who fails',
+  async (t) => {
+    const full = await stage.createApplication('full', '4MiB');
+    for (let at = 0; at < 12; at++) await full.db.set(`big:${at}`, 'x'.repeat(2 ** 17), { consistency: 'all' });
+    await visit('#/applications');
+    await press('Change full');
+    await page.getByLabel('Memory').fill('1');
+    await shown(/^full uses 1\.5 MiB, which is 5\d\d KiB above a limit of 1\.0 MiB\. It will refuse writes/, dialog());
+    t.true(await button('Change', dialog()).isDisabled());
+    await page.getByLabel('Eviction').selectOption('allkeys-lru');
+    await shown('will be evicted for good', dialog());
+    await page.getByLabel('Eviction').selectOption('');
+    await page.getByLabel('Type full to confirm').fill('full');
+    await confirm('Change');
+
+    await visit('#/');
+    const rows = page.getByRole('region', { name: 'Applications' }).locator('tbody tr');
+    const [failing, busy] = [rows.nth(0).getByText(/^fails with /), rows.nth(1).filter({ hasText: /^shopserving/ })];
+    // The page has only the operations of the last seconds.
+    while (!((await failing.isVisible()) && (await busy.isVisible())))
+      await Promise.allSettled([full.db.set('more', 'x'.repeat(2 ** 17)), shop.db.getMany(['a', 'b', 'c'])]);
+    t.regex(await rows.first().innerText(), /^full\s+fails with [\w-]+\s+full\s+1\.\d MiB of 1\.0 MiB/);
+    t.regex(
+      await page.getByRole('region', { name: 'Cluster', exact: true }).innerText(),
+      /^Health\s.*3 of 3 nodes are up\s+Fullness\s+\d+\.\d %/s,
+    );
+    await page.getByRole('img', { name: /^data \d.*iB, in all \d.*iB$/ }).waitFor();
+    t.deepEqual((await page.locator('main h2').allTextContents()).slice(0, 2), ['Applications', 'Memory of all nodes']);
+
+    await visit('#/applications');
+    await press('Remove full');
+    await shown(/^All its data is deleted for good: 1\.\d MiB\. It loses \d+ open connections\./, dialog());
+    await page.getByLabel('Type full to confirm').fill('ful');
+    t.true(await button('Remove', dialog()).isDisabled());
+    await page.getByLabel('Type full to confirm').fill('full');
+    await confirm('Remove');
+    await page.getByRole('link', { name: 'full' }).waitFor({ state: 'hidden' });
+  },
+);
+
+inBrowser('on a phone, the URLs of one of seven applications appear on the screen, and are copied', async (t) => {
+  for (const name of ['a1', 'a2', 'a3', 'a4', 'a5', 'a6'])
+    await stage.api.call('POST', '/applications', { name, memory: '1MiB', databases: 1 });
+  await page.setViewportSize({ width: 390, height: 700 });
+  await visit('#/applications');
+  await press('Show a1');
+  const { clientUrl, redisUrl } = (await stage.api.call('GET', '/applications/a1')).body;
+  for (const [label, subject, url] of [
+    ['MEMDB_URL', 'the MemDB URL', clientUrl],
+    ['REDIS_URL', 'the Redis URL', redisUrl],
+  ]) {
+    t.true((await isInView(page.getByLabel(label))) && (await isInView(button(`Copy ${subject}`))));
+    await press(`Copy ${subject}`);
+    await button(`Copied ${subject}`).waitFor();
+    t.is(await page.evaluate('navigator.clipboard.readText()'), url);
+  }
+  await confirm('Close');
+});
+
+inBrowser('Kill and Stop warn if partitions would lose their quorum, and the focus stays with the node', async (t) => {
+  await visit('#/');
+  await button('Kill node 3').press('Enter');
+  await button('Kill node 3', dialog()).click({ trial: true });
+  t.is(await dialog().getByRole('alert').count(), 0);
+  await button('Kill node 3', dialog()).press('Enter');
+  await page.locator('tr[data-node="3"][data-state="dead"]:focus-within').waitFor();
+  await stage.api.until('/ring', ({ nodes }: Document) => nodes[2].state === 'dead');
+  for (const verb of ['Kill', 'Stop']) {
+    await press(`${verb} node 2`);
+    await shown('This stops the cluster: all 256 partitions lose their quorum.', dialog());
+    await confirm('Cancel');
+  }
+});
