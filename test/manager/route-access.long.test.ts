@@ -57,6 +57,7 @@ const ROUTES: Readonly<Record<string, Row>> = {
   countPrefix: ['own', `GET /api/v1/prefixes/k?${APP}`, /"keys":1\b/],
   deletePrefix: ['own', `DELETE /api/v1/prefixes/k?${APP}`, /"keys":1\b/],
   deleteKey: ['own', `DELETE /api/v1/keys/k?${APP}&database=1`, /"stored":false/],
+  dropSpaceOfStore: ['own', `DELETE /api/v1/spaces/dropped?${APP}`, /"applied":true/],
   getCounter: ['own', `GET /api/v1/counters/count?${APP}`, /"value":"7"/],
   addToCounter: ['own', `POST /api/v1/counters/count/add?${APP}`, /"added":"1"/, { amount: '1' }],
 
@@ -136,6 +137,7 @@ test("an application's session gets its own data from every route, and nothing o
       await store.setMany(['k', `${name}-key`].map((key) => [key, `of ${name}`] as const));
       await store.hash('hash').set('field', `of ${name}`);
     }
+    await db.space('dropped').set('inner', `of ${name}`);
     for (const counter of ['count', `${name}-counter`]) await db.counter(counter).add(7n);
     await db.lock(`${name}-lock`, { leaseMs: 600_000 });
     return { ...access, db };
@@ -229,6 +231,30 @@ test("an application's session gets its own data from every route, and nothing o
     ])
       t.deepEqual(await ask(request.replace(APP, query), JSON.stringify(body)), refusal, `${id}?${query}`);
   }
+
+  // Inside a space, a name gets no prefix of the application.
+  for (const [request, body] of [
+    ['GET /keys/foreign:k/content?'],
+    ['GET /keys/foreign:hash/elements?'],
+    ['GET /applications/shop/tree?prefix=foreign:&'],
+    ['GET /keys?prefix=foreign:&'],
+    ['PUT /keys/foreign:k/expiry?', { ttlMs: 1 }],
+    ['POST /keys/foreign:k/cas?', { expected: { value: 'of foreign' }, next: null }],
+    ['POST /keys/foreign:hash/elements?', ELEMENT],
+    ['PUT /keys/foreign:k?', { value: 'new' }],
+    ['DELETE /keys/foreign:k?'],
+    ['DELETE /prefixes/foreign:?'],
+  ] as const) {
+    const query = request.includes('/tree') ? 'space=foreign:dropped' : 'space=foreign:dropped&application=shop';
+    const { status, text } = await ask(request.replace(' ', ' /api/v1') + query, JSON.stringify(body));
+    t.true([200, 404].includes(status), `${request}: ${text}`);
+    t.notRegex(text, /of foreign|foreign-key/, request);
+  }
+  const { db: theirs } = neighbours[0];
+  t.deepEqual(
+    [await theirs.get('k'), await theirs.hash('hash').get('f'), (await theirs.space('dropped').size()).keys],
+    ['of foreign', undefined, 1],
+  );
 
   for (const { name, input } of KeyValue.methods.filter(({ methodKind }) => methodKind === 'unary')) {
     const key = btoa('foreign:k');

@@ -13,6 +13,7 @@ interface KeyOptions {
   readonly application?: string | undefined;
   readonly store?: 'main' | 'redis' | undefined;
   readonly database?: string | undefined;
+  readonly space?: string | undefined;
 }
 
 /** A key or a prefix as the cluster has it, and as the request has named it. */
@@ -31,9 +32,16 @@ export function requireApplication({ watcher, link }: ManagerContext, name: stri
   throw new ApiError(404, 'not-found', `The cluster has no application ${JSON.stringify(name)}.`);
 }
 
-/** The key in a request's path, in the store or database that its query names. Throws ApiError. */
+/** The key in a request's path, in the store, database or space that its query names. Throws ApiError. */
 export function placeOf(context: ManagerContext, { key }: { readonly key: string }, query: KeyOptions): AskedPlace {
   const name = key === '' ? new Uint8Array(0) : keyOf({ key }, query);
+  if (query.space === undefined) return placeInStore(context, name, query);
+  const { database, name: space, asked } = placeInStore(context, keyOf({ key: query.space }, query), query);
+  if (database !== 0) throw badRequest('Spaces are in the main store; leave database and store out.');
+  return { database, space, name, hiddenBytes: 0, asked };
+}
+
+function placeInStore(context: ManagerContext, name: Uint8Array, query: KeyOptions): AskedPlace {
   const database = Number(query.database ?? 0);
   const { application, store = query.database === undefined ? 'main' : 'redis' } = query;
   if (application === undefined) {
@@ -66,9 +74,10 @@ export function showName(place: AskedPlace, name: Uint8Array = place.name): Retu
 }
 
 /** The audit log's fields for a key or prefix. */
-export function auditPlace({ database, name, asked: { application, store } }: AskedPlace): LogFields {
+export function auditPlace({ database, space, name, asked: { application, store } }: AskedPlace): LogFields {
   return {
     ...auditKey(name),
+    ...(space && { spaceSha256: auditKey(space).keySha256 }),
     ...(database !== 0 && { database }),
     ...(application && store && { application, store }),
   };

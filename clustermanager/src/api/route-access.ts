@@ -19,6 +19,7 @@ const OF_APPLICATIONS = {
     /^POST \/keys\/[^/]+\/(?:cas|elements)$/,
     /^PUT \/keys\/[^/]+\/expiry$/,
     /^(?:GET|DELETE) \/prefixes\/[^/]+$/,
+    /^DELETE \/spaces\/[^/]+$/,
     /^GET \/counters\/[^/]+$/,
     /^POST \/counters\/[^/]+\/add$/,
   ],

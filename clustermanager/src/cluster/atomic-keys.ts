@@ -8,9 +8,9 @@ import type { NodeView } from './node-view.js';
 import { Owners } from './owners.js';
 import { showValue } from './shown-value.js';
 
-/** The admin routes' operations on a key inside an atomic database, which only Redis commands reach. */
+/** The admin routes' operations on a key inside an atomic database or a space, which only Redis commands reach. */
 
-/** The key's content, with the replicas of its database. */
+/** The key's content, with the replicas of its database or space. */
 export async function explainAtomicKey(
   client: Client,
   nodes: readonly NodeView[],
@@ -34,7 +34,7 @@ export async function explainAtomicKey(
     ...showValue(value ?? undefined),
     collection: found && type !== 'string' ? (type as CollectionTypeName) : undefined,
     expiresAt: expiresAtMs > 0 ? new Date(expiresAtMs).toISOString() : found ? null : undefined,
-    why: `${database} is stored as one key. ${root.why}`,
+    why: `${place.space === undefined ? database : 'Its space'} is stored as one key. ${root.why}`,
   };
 }
 

@@ -24,11 +24,17 @@ export const prefixOptions = {
 const cursorOption = z.string().optional().describe('that of the previous answer; absent at first');
 const nextCursor = z.string().nullable().describe('for the next request; null after the last');
 
-export const keyInDatabaseQuery = strictObjectSchema({ ...keyQuery.shape, ...storeOptions, database: databaseOption });
-export const pagedKeyQuery = strictObjectSchema({ ...keyInDatabaseQuery.shape, cursor: cursorOption });
-export const keyListQuery = strictObjectSchema({
+const holderOptions = {
   ...storeOptions,
   database: databaseOption,
+  space: keyParameter.shape.key.optional().describe('the space that has the keys; encoded as the key or prefix is'),
+};
+
+export const keyInDatabaseQuery = strictObjectSchema({ ...keyQuery.shape, ...holderOptions });
+export const spaceQuery = strictObjectSchema({ ...keyQuery.shape, application: storeOptions.application });
+export const pagedKeyQuery = strictObjectSchema({ ...keyInDatabaseQuery.shape, cursor: cursorOption });
+export const keyListQuery = strictObjectSchema({
+  ...holderOptions,
   ...prefixOptions,
   cursor: cursorOption,
 });
@@ -38,8 +44,8 @@ export const keyFactsSchema = z.object({
   key: z.string(),
   keyBase64: z.string().optional().describe('where it is not UTF-8'),
   type: z.string(),
-  bytes: z.number().describe('the length of a string, or the MEMORY USAGE of a collection'),
-  elements: z.number().optional().describe('of a collection'),
+  bytes: z.number().describe('the length of a string, the MEMORY USAGE of a collection, or the size of a space'),
+  elements: z.number().optional().describe('of a collection, or the keys of a space'),
   expiresAt: z.iso.datetime().nullable(),
 });
 

@@ -31,7 +31,8 @@ function inBrowser(title: string, steps: (t: ExecutionContext) => Promise<void>)
   test.serial(title, async (t) => {
     if (!existsSync(CHROMIUM)) {
       t.log(`skipped: ${CHROMIUM} is not installed`);
-      return t.pass();
+      t.pass();
+      return;
     }
     await page.unrouteAll({ behavior: 'ignoreErrors' });
     await page.setViewportSize(DESKTOP);

@@ -19,7 +19,7 @@ import type { Api } from '../environment.js';
 import { type AskedPlace, prefixOf, showName } from '../key-place.js';
 import { responses, route } from '../route-parts.js';
 import { REPORT_TIMEOUT } from './inspection.js';
-import { describeNames } from './key-browser.js';
+import { describeNames, keysOf } from './key-browser.js';
 
 type TreeLevel = z.infer<typeof treeLevelSchema>;
 type CounterList = z.infer<typeof counterListSchema>;
@@ -97,7 +97,7 @@ async function readLevel(
   { delimiter = ':', reverse, counts, cursor }: z.infer<typeof treeQuery>,
 ): Promise<TreeLevel> {
   const options = { prefix: place.name, delimiter, cursor, reverse: reverse === 'true', values: false };
-  const store = dataLink(context).open.database(place.database);
+  const store = keysOf(context, place);
   const range = store.rangeBytes({ ...options, limit: ROWS_PER_PAGE });
   const endAtMs = context.world.monotonicMs() + KEY_LISTING_TIME_MS_MAX;
   const rows: RangeRow<Uint8Array>[] = [];

@@ -1,4 +1,5 @@
 import type { z } from '@hono/zod-openapi';
+import type { Client, Keyspace } from '@memdb/client';
 import {
   checkDeletedParts,
   clusterLocks,
@@ -29,6 +30,7 @@ import {
   pagedKeyQuery,
   prefixParameter,
   prefixStepSchema,
+  spaceQuery,
 } from '../../requests/key-browser-schemas.js';
 import { ApiError } from '../../requests/problem.js';
 import { idempotencyHeader, keyParameter } from '../../requests/schemas.js';
@@ -110,11 +112,21 @@ const setExpiryRoute = route({
   responses: responses(appliedSchema, 'not applied: the key is absent'),
 });
 
+const dropSpaceRoute = route({
+  method: 'delete',
+  path: '/spaces/{key}',
+  operationId: 'dropSpaceOfStore',
+  summary: 'Deletes a space with all its keys, in one step',
+  middleware: noBody,
+  request: { ...change, query: spaceQuery },
+  responses: responses(appliedSchema, 'not applied: the space is absent'),
+});
+
 export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   api.openapi(browseRoute, async (request) => {
     const query = request.req.valid('query');
     const place = prefixOf(context, query);
-    const range = { database: place.database, prefix: place.name };
+    const range = { ...place, prefix: place.name };
     const found: Uint8Array[] = [];
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX, keysMax: KEYS_PER_PAGE };
     const { cursor } = await walkKeys(context, range, step, (names) => {
@@ -130,7 +142,7 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const absent = { ...showName(place), type: 'none', bytes: 0, expiresAt: null };
     const [facts = absent] = await describeNames(context, place, [place.name]);
     if (facts.type !== 'string') return request.json(facts, 200);
-    const value = await dataLink(context).open.database(place.database).getBytes(place.name);
+    const value = await keysOf(context, place).getBytes(place.name);
     return request.json(
       value === undefined
         ? absent
@@ -140,29 +152,29 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   });
   api.openapi(countPrefixRoute, async (request) => {
     const query = request.req.valid('query');
-    const { database, name: prefix } = placeOf(context, { key: request.req.valid('param').prefix }, query);
+    const { database, space, name: prefix } = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX };
     const counted = await walkKeys(
       context,
-      { database, prefix },
+      { database, space, prefix },
       step,
       guarded(prefix, (names) => names.length),
     );
-    if (database !== 0 || query.cursor !== undefined) return request.json(counted, 200);
+    if (database !== 0 || space !== undefined || query.cursor !== undefined) return request.json(counted, 200);
     const { locks } = await clusterLocks(context.link.open, prefix, REPORT_TIMEOUT);
     return request.json({ ...counted, ...(locks.length > 0 && { hasLocks: true as const }) }, 200);
   });
   api.openapi(deletePrefixRoute, async (request) => {
     const query = request.req.valid('query');
     const place = placeOf(context, { key: request.req.valid('param').prefix }, query);
-    const { database, name: prefix } = place;
+    const prefix = place.name;
     const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS };
     const act = (): Promise<object> =>
       walkKeys(
         context,
-        { database, prefix },
+        { ...place, prefix },
         step,
-        guarded(prefix, (names) => deleteKeys(dataLink(context).open, database, names)),
+        guarded(prefix, (names) => deleteKeys(dataLink(context).open, place, names)),
       );
     return (await runAction(request, context, { name: 'delete prefix', fields: auditPlace(place), act })) as never;
   });
@@ -193,16 +205,30 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   api.openapi(setExpiryRoute, async (request) => {
     const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
     const { ttlMs } = request.req.valid('json');
-    const commands = [
-      ['exists', place.name],
-      ttlMs === null ? ['persist', place.name] : ['pexpire', place.name, ttlMs],
-    ];
-    const act = async (): Promise<object> => {
-      const [exists] = await runOnKey(dataLink(context).open, place, commands, true);
-      return { applied: exists === 1 };
-    };
+    const act = async (): Promise<object> => ({ applied: await setExpiry(dataLink(context).open, place, ttlMs) });
     return (await runAction(request, context, { name: 'set expiry', fields: auditPlace(place), act })) as never;
   });
+  api.openapi(dropSpaceRoute, async (request) => {
+    const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
+    const act = async (): Promise<object> => ({ applied: await dataLink(context).open.space(place.name).drop() });
+    return (await runAction(request, context, { name: 'drop space', fields: auditPlace(place), act })) as never;
+  });
+}
+
+/** Returns false if the key is absent. */
+async function setExpiry(client: Client, place: AskedPlace, ttlMs: number | null): Promise<boolean> {
+  const { name } = place;
+  const [facts] = await describeKeys(client, place, [name]);
+  if (facts?.type === 'space')
+    return ttlMs === null ? client.space(name).persist() : client.space(name).expire({ ttlMs });
+  const commands = [['exists', name], ttlMs === null ? ['persist', name] : ['pexpire', name, ttlMs]];
+  return (await runOnKey(client, place, commands, true))[0] === 1;
+}
+
+/** The database or space of `place`. */
+export function keysOf(context: ManagerContext, { database, space }: AskedPlace): Keyspace {
+  const client = dataLink(context).open;
+  return space === undefined ? client.database(database) : client.space(space);
 }
 
 /** The type, size and expiry of keys in the store of `place`. Absent ones are left out. */
@@ -211,7 +237,7 @@ export async function describeNames(
   place: AskedPlace,
   names: readonly Uint8Array[],
 ): Promise<z.infer<typeof keyFactsSchema>[]> {
-  const described = await describeKeys(dataLink(context).open, place.database, names);
+  const described = await describeKeys(dataLink(context).open, place, names);
   return described.map(({ database: _, key, keyBase64, ...facts }) => ({
     ...showName(place, keyBase64 === undefined ? Buffer.from(key) : Buffer.from(keyBase64, 'base64')),
     ...facts,

@@ -1,6 +1,6 @@
 import type { z } from '@hono/zod-openapi';
-import { deleteKey, storedKeyOf } from '@memdb/client/tools';
-import { isAtomicDatabase, type Lifetime } from '@memdb/protocol';
+import { deleteKey, isAtomic, storedKeyOf } from '@memdb/client/tools';
+import type { Lifetime } from '@memdb/protocol';
 import { compareAndSetAtomicKey, explainAtomicKey, setAtomicKey } from '../../cluster/atomic-keys.js';
 import { explainKey } from '../../cluster/explain.js';
 import { showValue } from '../../cluster/shown-value.js';
@@ -67,7 +67,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
   const { link, watcher } = context;
   api.openapi(explainKeyRoute, async (request) => {
     const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));
-    const explanation = isAtomicDatabase(place.database)
+    const explanation = isAtomic(place)
       ? await explainAtomicKey(link.open, watcher.nodes, place)
       : await explainKey(link.open, watcher.nodes, storedKeyOf(place));
     return request.json({ ...explanation, keyBase64: undefined, ...showName(place) }, 200);
@@ -79,7 +79,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const act = async (): Promise<object> => {
       const client = dataLink(context).open;
       const key = storedKeyOf(place);
-      if (isAtomicDatabase(place.database)) await setAtomicKey(client, place, value, expiry);
+      if (isAtomic(place)) await setAtomicKey(client, place, value, expiry);
       else await client.set(key, value, { ...(await resolveLifetime(context, key, expiry)) });
       return { ...showName(place), stored: true };
     };
@@ -100,7 +100,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const act = async (): Promise<object> => {
       const client = dataLink(context).open;
       const key = storedKeyOf(place);
-      const { applied, actualBytes, stamp } = isAtomicDatabase(place.database)
+      const { applied, actualBytes, stamp } = isAtomic(place)
         ? await compareAndSetAtomicKey(client, place, wanted, expiry)
         : await client.compareAndSet(key, wanted, { ...(await resolveLifetime(context, key, expiry)) });
       const actual = actualBytes === undefined ? null : showValue(actualBytes);
