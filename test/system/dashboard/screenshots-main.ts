@@ -32,6 +32,10 @@ async function stock({ db, redis }: Programs, other: Programs): Promise<void> {
   await db.set('banner', 'Free shipping today', { ttlMs: 6 * 3_600_000 });
   await db.hash('cart:7').set('tea-042', '2');
   await db.sortedSet('bestsellers').add('tea-042', 310);
+  await db.space('reseller').setMany([
+    ['plan', 'gold'],
+    ['credit', '120'],
+  ]);
   await db.counter('orders').add(18_204n);
   await db.counter('logins:ada', { ttlMs: 900_000 }).add(3n);
   await redis.client('SETNAME', 'mail-worker');
