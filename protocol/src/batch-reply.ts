@@ -3,10 +3,11 @@ import { ownCopy } from './bytes.js';
 import { type MemDbError, ProtocolError } from './errors.js';
 import { FRAME_HEADER_BYTES } from './frame.js';
 import { BATCH_ITEMS_MAX } from './limits.js';
+import { keyHoldsLockError } from './lock-line.js';
 import { Opcode } from './opcodes.js';
 import type { WireStamp } from './stamp.js';
 
-/** The result for one key of a batch. A getMany yields `value`, `absent` or `error`; a setMany `stored` or `error`. */
+/** The result for one key of a batch. A getMany yields `value`, `absent` or `error`; a setMany or deleteMany `stored` or `error`. */
 export type BatchItem<Value = Uint8Array> =
   | { readonly kind: 'value'; readonly stamp: WireStamp; readonly bytes: Value }
   | { readonly kind: 'stored'; readonly stamp: WireStamp }
@@ -19,7 +20,7 @@ const ITEM_KIND_ERROR = 2;
 
 type ReadValue<Value> = (bytes: Uint8Array, start: number, end: number) => Value;
 
-/** Reads the getMany or setMany reply `[frame, end)`. Values are copied by default. Throws ProtocolError. */
+/** Reads the batch reply `[frame, end)`. Values are copied by default. Throws ProtocolError. */
 export function decodeBatchReply<Value = Uint8Array>(
   bytes: Uint8Array,
   view: DataView,
@@ -50,12 +51,14 @@ function readItem<Value>(
   switch (kind) {
     case ITEM_KIND_OK: {
       const stamp = reader.stamp();
-      if (opcode === Opcode.setMany) return { kind: 'stored', stamp };
+      if (opcode !== Opcode.getMany) return { kind: 'stored', stamp };
       const start = reader.skip(reader.u32('length of a value'), 'value');
       return { kind: 'value', stamp, bytes: readValue(bytes, start, reader.at) };
     }
-    case ITEM_KIND_ABSENT:
-      return { kind: 'absent', stamp: reader.stamp() };
+    case ITEM_KIND_ABSENT: {
+      const stamp = reader.stamp();
+      return opcode === Opcode.deleteMany ? { kind: 'error', error: keyHoldsLockError() } : { kind: 'absent', stamp };
+    }
     case ITEM_KIND_ERROR:
       return { kind: 'error', error: reader.error() };
     default:

@@ -11,7 +11,7 @@ import { appendWireBytes, finishFrame, type OutgoingBuffer, type WireBytes } fro
 import { expiryOption } from './request-expiry.js';
 
 /**
- * Writes a getMany. Throws MemDbError `batch-too-large` or `key-too-large` and leaves `out` unchanged. The caller
+ * Writes a getMany or a deleteMany, as the header says. Throws MemDbError `batch-too-large` or `key-too-large` and leaves `out` unchanged. The caller
  * splits a long list first, by items (BATCH_ITEMS_MAX) and by bytes (`maxFrameBytes`).
  */
 export function writeGetManyRequest(

@@ -8,6 +8,8 @@ const FIRST_FORMATS = {
   oneCounterSum: 9,
   /** A `change` can edit the line of a lock. */
   lineEdits: 9,
+  /** Nodes serve `deleteMany`, and compare the versions of a `getMany` in one frame. */
+  wholeBatches: 9,
   /** A key's list of operation ids may have a summary for each session, in place of ids that it has dropped. */
   idSummaries: 9,
   /** Nodes erase deleted values together, on a schedule or on `compact`. */

@@ -7,7 +7,7 @@ export { APPLICATION_NAME_BYTES_MAX, openCountOf, withoutShrinking } from './app
 export { readWireWatermark, writeWireWatermark } from './audit-messages.js';
 export { commonFormatOf, featuresOfFormat } from './opcodes.js';
 export { highestRemembered } from './operation-ids.js';
-export { HELD_SERIAL, REFUSED_UNSURE, VERSION_UNCONFIRMED } from './peer-messages.js';
+export { HELD_NOTHING, HELD_SERIAL, REFUSED_UNSURE, VERSION_UNCONFIRMED } from './peer-messages.js';
 export { peerCountOf } from './placement.js';
 export { decodeRedisPorts, encodeRedisPorts, type RedisPorts } from './redis-ports.js';
 export { NO_BASE, SerialHead, serialHasRoot, serialIsPlainValue, serialRepliesBytes } from './serial-head.js';

@@ -10,6 +10,8 @@ import { readCounter, writeCounter } from './frame.js';
  * readVersion 0 u8 1 if the requester holds a tombstone · 1 u8 0 · 2 u16 key bytes · 4 the requester's stamp · 16 key
  *   reply     0 u8 kind (same, value, tombstone, never written) · 1 u8 options · 2 u16 0 · 4 stamp
  *             16 with option 1 u64 expiry, value
+ * compareVersions the bodies of several readVersion, one after the other
+ *   reply     for each of them u8 1 if the replica holds the same
  * repair      0 u8 record kind · 1 u8 options · 2 u16 key bytes · 4 stamp · 16 key, with option 1 u64 expiry, value
  *   reply     empty
  * memoryPressure 0 u16 node number · 2 u16 0 · 4 u32 keys over the sender's limits; no reply
@@ -43,6 +45,8 @@ export const HELD_TOMBSTONE = 1;
  * than a first one that skipped Prepare. The request's stamp field then holds the accepted ballot.
  */
 export const HELD_SERIAL = 2;
+/** Only in `compareVersions`: the requester has no version of the key. The stamp is its purge watermark. */
+export const HELD_NOTHING = 3;
 
 /** Option of a readVersion reply or a repair: an expiry (u64 Unix milliseconds) precedes the value. */
 export const VERSION_EXPIRES = 1;

@@ -26,10 +26,14 @@ export class LocalReads {
 
   /** Answers a `get` or `contains` request from the local store, without asking other replicas. Hot path. */
   read(request: Request): void {
-    const { target, opcode, correlation, isPatient, keyValue } = request;
-    const { hash, view, keyStart, keyLength } = keyValue;
+    const { hash, view, keyStart, keyLength } = request.keyValue;
+    this.answerWithFound(request, this.#options.store.lookup(hash, view, keyStart, keyLength));
+  }
+
+  /** The same after a lookup of its key, which has returned `has`. Hot path. */
+  answerWithFound(request: Request, has: boolean): void {
+    const { target, opcode, correlation, isPatient } = request;
     const { store, replies, held } = this.#options;
-    const has = store.lookup(hash, view, keyStart, keyLength);
     if (!has) {
       replies.stamp(target, opcode, Flag.absent, correlation, store.found.counter, store.found.node);
       return;

@@ -1,5 +1,7 @@
 import {
   BALLOT_BYTES,
+  briefBytes,
+  compareStamps,
   copyBytes,
   decodeSerialState,
   FRAME_HEADER_BYTES,
@@ -17,7 +19,7 @@ import {
   VersionKind,
   writeStamp,
 } from '@memdb/protocol';
-import { HELD_SERIAL, VERSION_UNCONFIRMED } from '@memdb/protocol/internal';
+import { HELD_NOTHING, HELD_SERIAL, VERSION_UNCONFIRMED } from '@memdb/protocol/internal';
 import { recordHash } from '../model/counter-entry.js';
 import { KeyValue } from '../model/key-value.js';
 import {
@@ -45,6 +47,17 @@ import { ERROR_BY_STORE_ADMISSION_RESULT } from '../requests/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { NO_OWN_VERSIONS, type OwnVersions } from './own-versions.js';
 
+/** What a replica holds of a key, in the terms of a `readVersion` request. The object is reused. */
+interface HeldVersion {
+  /** 0 for a plain value, or one of the `HELD_` constants. */
+  held: number;
+  /** Its stamp, ballot or purge watermark. */
+  counter: number;
+  node: number;
+  /** Of its record; 0 without one. */
+  lsn: number;
+}
+
 /**
  * The replica side of quorum reads and repairs: reports this node's version of a key to coordinators, and stores newer
  * versions that they send.
@@ -57,6 +70,7 @@ export class Replica {
   /** Why `store` last returned `full`. */
   #refusal: ReplyError = ERROR_BY_STORE_ADMISSION_RESULT.busy;
   readonly #scratchVersion: KeyValue = new KeyValue();
+  readonly #vouched: HeldVersion = { held: 0, counter: 0, node: 0, lsn: 0 };
   /** Called after a repair has stored a version. `node` is the node that originally wrote that version. */
   onStored: (node: number) => void = () => {};
   ownVersions: OwnVersions = NO_OWN_VERSIONS;
@@ -149,6 +163,49 @@ export class Replica {
     const at = this.#replies.begin(target, Opcode.readVersion, 0, correlation, VERSION_HEADER_BYTES);
     target.out.view.setUint32(at, VersionKind.same, true);
     writeStamp(target.out.view, at + 4, head.acceptedCounter, head.acceptedNode);
+  }
+
+  /**
+   * This node's version of a key, if it counts towards the majority of a read at once: it is durable, and neither a write that may
+   * still be withdrawn, nor a collection, nor a serial state without a firm vote. Hot path.
+   */
+  vouchedVersion(hash: number, view: DataView, keyStart: number, keyLength: number): HeldVersion | undefined {
+    const store = this.#store;
+    const has = store.lookup(hash, view, keyStart, keyLength);
+    const { serial, head, kind, counter, node, lsn, durable } = store.found;
+    const version = this.#vouched;
+    version.counter = serial ? head.acceptedCounter : counter;
+    version.node = serial ? head.acceptedNode : node;
+    version.lsn = has ? lsn : 0;
+    if (!has) version.held = HELD_NOTHING;
+    else if (serial) {
+      if (!head.isVote || !isFirm(head) || lsn > store.syncedLsn || head.isCollection) return undefined;
+      version.held = HELD_SERIAL;
+    } else if (!durable || this.ownVersions.isUnconfirmed(counter, node, hash)) return undefined;
+    else version.held = kind === RecordKind.tombstone ? HELD_TOMBSTONE : 0;
+    return version;
+  }
+
+  /** Handles a `compareVersions` request: says for each key whether this replica vouches for the requester's version. Hot path. */
+  compareVersions(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    const body = start + FRAME_HEADER_BYTES;
+    let count = 0;
+    for (let item = body; item < end; count++)
+      item += VERSION_HEADER_BYTES + readAndValidateKeyLength(view, item, end, false);
+    const answers = briefBytes(count);
+    for (let index = 0, item = body; index < count; index++) {
+      const keyStart = item + VERSION_HEADER_BYTES;
+      const keyLength = view.getUint16(item + 2, true);
+      const hash = keyHash(bytes, view, keyStart, keyLength, this.#hashSeed);
+      const own = this.vouchedVersion(hash, view, keyStart, keyLength);
+      const order =
+        own !== undefined && own.held === bytes[item]
+          ? compareStamps(own.counter, own.node, readCounter(view, item + 4), view.getUint16(item + 12, true))
+          : 1;
+      answers[index] = Number(order === 0 || (order < 0 && bytes[item] === HELD_NOTHING));
+      item = keyStart + keyLength;
+    }
+    this.#replies.body(target, Opcode.compareVersions, 0, frameCorrelation(view, start), answers);
   }
 
   /**

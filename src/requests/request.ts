@@ -25,6 +25,8 @@ export class Request {
   isForwarded = false;
   /** Whether metrics and inspection have seen its commands already, when they were to travel in a frame. */
   isCounted = false;
+  /** Whether it is a key of a batch that is just being run. A copy is not. */
+  isOfBatch = false;
   /** The epoch of the forwarding node; 0 if the request was not forwarded. */
   epoch = 0;
   /** Whether the reply to this read should include the value's expiry time. */

@@ -1,14 +1,16 @@
 import {
+  copyBytes,
   Flag,
   FRAME_HEADER_BYTES,
   frameBytes,
   frameCorrelation,
   frameFlags,
   Opcode,
-  OutgoingBuffer,
+  type OutgoingBuffer,
   ProtocolError,
   STAMP_BYTES,
 } from '@memdb/protocol';
+import { LeanBuffer } from '../model/lean-buffer.js';
 import type { Rights } from '../model/rights.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import type { Request } from '../requests/request.js';
@@ -29,18 +31,22 @@ export const BATCH_RESULTS_BYTES_MAX: number = 64 * 1024 * 1024;
 /** Kinds of items in a batch reply (PROTOCOL.md, "Batches"). */
 const ITEM_KIND = { value: 0, absent: 1, error: 2 } as const;
 
+const [KEY_ITEM_HEADER_BYTES, SET_ITEM_HEADER_BYTES] = [2, 8];
+/** Of an item of the reply. */
+const ITEM_HEADER_BYTES = 4;
+
 /** Bytes of the results that wait for the last item of their batch, summed over all batches of a node. */
 export interface BatchMemoryUsage {
   bytes: number;
 }
 
 /**
- * A `getMany` or `setMany`. Its items run like single requests, with this object as their reply target. When the last
+ * A `getMany`, `setMany` or `deleteMany`. Its items run like single requests, with this object as their reply target. When the last
  * one is answered the results leave as one frame, in the order of the items.
  */
 export class Batch implements ReplyTarget {
   readonly trace: undefined = undefined;
-  readonly out: OutgoingBuffer = new OutgoingBuffer();
+  readonly out: OutgoingBuffer = new LeanBuffer();
   inflight = 0;
   closed = false;
   dirty = false;
@@ -50,7 +56,9 @@ export class Batch implements ReplyTarget {
   readonly #target: ReplyTarget;
   readonly #opcode: number;
   readonly #correlation: number;
-  readonly #results: (Uint8Array | undefined)[];
+  /** For each item, where its reply frame is in `out`; -1 without one. */
+  readonly #frames: number[];
+  #collectedEnd = 0;
   #unansweredItemCount: number;
   readonly #sharedBatchMemory: BatchMemoryUsage;
   /** Total bytes of the item results that this batch has collected so far. */
@@ -64,7 +72,7 @@ export class Batch implements ReplyTarget {
     this.rights = target.rights;
     this.#opcode = opcode;
     this.#correlation = correlation;
-    this.#results = new Array(count).fill(undefined);
+    this.#frames = new Array(count).fill(-1);
     this.#unansweredItemCount = count;
   }
 
@@ -73,7 +81,7 @@ export class Batch implements ReplyTarget {
    * limit. The client retries those items singly.
    */
   get saturation(): ReplyError | undefined {
-    const added = this.out.end;
+    const added = this.out.end - this.#collectedEnd;
     const isFull =
       this.#collectedResultBytes + added > BATCH_REPLY_BYTES_MAX ||
       this.#sharedBatchMemory.bytes + added > BATCH_RESULTS_BYTES_MAX;
@@ -81,30 +89,36 @@ export class Batch implements ReplyTarget {
   }
 
   /**
-   * Runs the items at `[at, end)` of `request.keyValue.bytes`, reusing `request` for each. Throws `ProtocolError` if
-   * any is malformed, before the first has begun.
+   * Runs the items at `[start, end)` of `request.keyValue.bytes`, reusing `request` for each. Throws `ProtocolError` if
+   * any is malformed, before the first has begun. Hot path.
    */
-  run(operations: Operations, request: Request, at: number, end: number): void {
+  run(operations: Operations, request: Request, start: number, end: number): void {
     const { keyValue } = request;
-    const set = this.#opcode === Opcode.setMany;
-    const items = this.#parseItems(set, keyValue.view, at, end);
-    if (items.length === 0) this.#sendBatchReply();
-    request.opcode = set ? Opcode.set : Opcode.get;
-    for (const [index, { keyStart, keyLength, valueLength }] of items.entries()) {
+    const { view } = keyValue;
+    const count = this.#frames.length;
+    const hasValues = this.#opcode === Opcode.setMany;
+    checkItems(view, start, end, count, hasValues);
+    if (count === 0) this.#sendBatchReply();
+    request.opcode = hasValues ? Opcode.set : this.#opcode === Opcode.getMany ? Opcode.get : Opcode.delete;
+    for (let index = 0, at = start; index < count; index++) {
       this.inflight++;
       // Set each time, because a sampled item replaces the target.
       request.target = this;
       request.correlation = index;
-      keyValue.keyStart = keyStart;
-      keyValue.keyLength = keyLength;
-      keyValue.valueStart = keyStart + keyLength;
-      keyValue.valueLength = valueLength;
+      keyValue.keyStart = at + (hasValues ? SET_ITEM_HEADER_BYTES : KEY_ITEM_HEADER_BYTES);
+      keyValue.keyLength = view.getUint16(at, true);
+      keyValue.valueStart = keyValue.keyStart + keyValue.keyLength;
+      keyValue.valueLength = hasValues ? view.getUint32(at + 4, true) : 0;
+      at = keyValue.valueStart + keyValue.valueLength;
+      request.isOfBatch = true;
       try {
         operations.run(request);
       } catch (error) {
         // The results of the earlier items take memory that all connections share, until the batch ends.
-        this.#unansweredItemCount -= items.length - index;
+        this.#unansweredItemCount -= count - index;
         throw error;
+      } finally {
+        request.isOfBatch = false;
       }
     }
     // Count the immediate results before the next batch of this turn begins.
@@ -117,73 +131,66 @@ export class Batch implements ReplyTarget {
     if (this.#unansweredItemCount === 0) this.#sendBatchReply();
   }
 
-  /** Moves the reply frames of finished items from the output buffer into the batch's list of results. */
+  /** Notes where the reply frames of newly finished items are. They stay in `out` until the batch ends. */
   #collectResults(): void {
-    const { bytes, view } = this.out;
-    for (let at = 0; at < this.out.end; at += frameBytes(view, at)) {
-      const body = at + FRAME_HEADER_BYTES;
-      const end = at + frameBytes(view, at);
-      const flags = frameFlags(view, at);
-      const result = this.#encodeItemResult(flags, bytes, body, end);
-      this.#results[frameCorrelation(view, at)] = result;
-      this.#collectedResultBytes += result.length;
-      this.#sharedBatchMemory.bytes += result.length;
+    const { view, end } = this.out;
+    let resultBytes = 0;
+    for (let at = this.#collectedEnd; at < end; at += frameBytes(view, at)) {
+      this.#frames[frameCorrelation(view, at)] = at;
+      resultBytes += ITEM_HEADER_BYTES + frameBytes(view, at) - FRAME_HEADER_BYTES + (this.#hasValue(view, at) ? 4 : 0);
       this.#unansweredItemCount--;
     }
-    this.out.clearAndShrink();
+    this.#collectedEnd = end;
+    this.#collectedResultBytes += resultBytes;
+    this.#sharedBatchMemory.bytes += resultBytes;
   }
 
-  #encodeItemResult(flags: number, bytes: Uint8Array, body: number, end: number): Uint8Array {
-    const error = (flags & Flag.error) !== 0;
-    const absent = (flags & Flag.absent) !== 0;
-    const value = !error && !absent && this.#opcode === Opcode.getMany;
-    const valueLength = value ? end - body - STAMP_BYTES : 0;
-    const item = new Uint8Array(4 + (end - body) + (value ? 4 : 0));
-    item[0] = error ? ITEM_KIND.error : absent ? ITEM_KIND.absent : ITEM_KIND.value;
-    if (!value) item.set(bytes.subarray(body, end), 4);
-    else {
-      item.set(bytes.subarray(body, body + STAMP_BYTES), 4);
-      new DataView(item.buffer).setUint32(4 + STAMP_BYTES, valueLength, true);
-      item.set(bytes.subarray(body + STAMP_BYTES, end), 8 + STAMP_BYTES);
-    }
-    return item;
+  #hasValue(view: DataView, frame: number): boolean {
+    return this.#opcode === Opcode.getMany && (frameFlags(view, frame) & (Flag.error | Flag.absent)) === 0;
   }
 
   #sendBatchReply(): void {
     const target = this.#target;
     this.#sharedBatchMemory.bytes -= this.#collectedResultBytes;
-    if (target.closed) {
-      target.inflight--;
-      return;
+    if (target.closed) target.inflight--;
+    else {
+      let at = this.#replies.begin(target, this.#opcode, 0, this.#correlation, 4 + this.#collectedResultBytes);
+      target.out.view.setUint32(at, this.#frames.length, true);
+      at += 4;
+      for (const frame of this.#frames) if (frame !== -1) at = this.#writeItem(target.out, at, frame);
     }
-    let at = this.#replies.begin(target, this.#opcode, 0, this.#correlation, 4 + this.#collectedResultBytes);
-    target.out.view.setUint32(at, this.#results.length, true);
-    at += 4;
-    for (const item of this.#results) {
-      if (item === undefined) continue;
-      target.out.bytes.set(item, at);
-      at += item.length;
-    }
+    this.out.clearAndShrink();
   }
 
-  #parseItems(
-    set: boolean,
-    view: DataView,
-    start: number,
-    end: number,
-  ): { keyStart: number; keyLength: number; valueLength: number }[] {
-    const headerBytes = set ? 8 : 2;
-    let at = start;
-    const items = this.#results.map(() => {
-      if (at + headerBytes > end) throw new ProtocolError('bad-request', at, 'batch item is cut');
-      const keyLength = view.getUint16(at, true);
-      const valueLength = set ? view.getUint32(at + 4, true) : 0;
-      const keyStart = at + headerBytes;
-      at = keyStart + keyLength + valueLength;
-      if (at > end) throw new ProtocolError('bad-request', keyStart, 'batch item is cut');
-      return { keyStart, keyLength, valueLength };
-    });
-    if (at !== end) throw new ProtocolError('bad-request', at, 'batch has bytes after its last item');
-    return items;
+  /** Writes the result that the reply frame of an item has, and returns its end. */
+  #writeItem(to: OutgoingBuffer, start: number, frame: number): number {
+    const { bytes, view } = this.out;
+    const flags = frameFlags(view, frame);
+    const kind = flags & Flag.error ? ITEM_KIND.error : flags & Flag.absent ? ITEM_KIND.absent : ITEM_KIND.value;
+    const end = frame + frameBytes(view, frame);
+    let from = frame + FRAME_HEADER_BYTES;
+    let at = start + ITEM_HEADER_BYTES;
+    to.view.setUint32(start, kind, true);
+    if (this.#hasValue(view, frame)) {
+      copyBytes(to.bytes, to.view, at, bytes, view, from, STAMP_BYTES);
+      from += STAMP_BYTES;
+      to.view.setUint32(at + STAMP_BYTES, end - from, true);
+      at += STAMP_BYTES + 4;
+    }
+    copyBytes(to.bytes, to.view, at, bytes, view, from, end - from);
+    return at + end - from;
   }
+}
+
+/** Throws `ProtocolError` unless `[start, end)` is so many items. */
+function checkItems(view: DataView, start: number, end: number, count: number, hasValues: boolean): void {
+  const headerBytes = hasValues ? SET_ITEM_HEADER_BYTES : KEY_ITEM_HEADER_BYTES;
+  let at = start;
+  for (let index = 0; index < count; index++) {
+    const keyStart = at + headerBytes;
+    if (keyStart > end) throw new ProtocolError('bad-request', at, 'batch item is cut');
+    at = keyStart + view.getUint16(at, true) + (hasValues ? view.getUint32(at + 4, true) : 0);
+    if (at > end) throw new ProtocolError('bad-request', keyStart, 'batch item is cut');
+  }
+  if (at !== end) throw new ProtocolError('bad-request', at, 'batch has bytes after its last item');
 }

@@ -38,6 +38,7 @@ export function routePeerReply(
       break;
     case 'replica':
       if (opcode === Opcode.readVersion) parts.reads.onReply(link, bytes, view, start, end);
+      else if (opcode === Opcode.compareVersions) parts.batchReads.onReply(link, bytes, view, start, end);
       else if (isForLink(view, start)) link.requests.onReply(bytes, view, start, end);
       else parts.reads.onReadRepairAcknowledged(link, view, start, end);
       break;

@@ -125,6 +125,7 @@ const ROWS: readonly Row[] = [
   ['spaceQuery', 'read key', (key) => serial(key, { id: undefined, value: commands('get other:k', 'dbsize') })],
   ['spaceExecute', 'write key', (key) => serial(key, { value: commands('set other:k v', 'memdb.drop') })],
   ['getMany', 'read key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],
+  ['deleteMany', 'write key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],
   ['counterGet', 'read counter', (name) => encodeCounterGet(Consistency.quorum, name)],
   ['serialRead', 'read counter', (key) => encodeSerialRead({ namespace: Namespace.counter, key })],
   ['counterAdd', 'write counter', (name) => encodeCounterAdd(Consistency.quorum, name, 1n)],

@@ -337,17 +337,18 @@ export class Calls {
     });
   }
 
-  /** Runs a getMany or setMany. Each key gets a result or an error. Rejects only for an option that the call does not take. */
+  /** Runs a getMany, setMany or deleteMany. Each key gets a result or an error. Rejects only for an option that the call does not take. */
   async runBatch<Result>(
     kind: BatchKind,
     keys: readonly Key[],
     values: readonly Value[],
     options: ReadOptions | undefined,
   ): Promise<ManyResult<Result>[]> {
-    checkOptions(kind === 'set' ? 'a set' : 'a read', options);
+    const isWrite = kind === 'set' || kind === 'delete';
+    checkOptions(kind === 'set' ? 'a set' : isWrite ? 'a deletion' : 'a read', options);
     if (keys.length === 0) return [];
-    if (kind === 'set' && this.isSerial(options))
-      return this.#setSerially(keys, values, options) as Promise<ManyResult<Result>[]>;
+    if (isWrite && this.isSerial(options))
+      return this.#writeSerially(keys, kind === 'set' ? values : undefined, options) as Promise<ManyResult<Result>[]>;
     const { operations } = this.#dispatcher;
     this.#statistics.operations += keys.length;
     return new Promise((resolve) => {
@@ -372,27 +373,28 @@ export class Calls {
         else operations.failKey(batch, index, problem);
       }
       operation.form = Form.batch;
-      operation.isWrite = kind === 'set';
+      operation.isWrite = isWrite;
       operation.part = new BatchPart(batch, valid);
       this.#dispatcher.start(operation);
     });
   }
 
-  /** A frame of a batch has no room for ids, without which a write could not take effect exactly once. */
-  #setSerially(
+  /** A frame of a batch has no room for ids, without which a write could not take effect exactly once. Without `values` it deletes. */
+  #writeSerially(
     keys: readonly Key[],
-    values: readonly Value[],
+    values: readonly Value[] | undefined,
     options: CasOptions | undefined,
   ): Promise<ManyResult<unknown>[]> {
-    const set = async (key: Key, at: number): Promise<ManyResult<unknown>> => {
+    const write = async (key: Key, at: number): Promise<ManyResult<unknown>> => {
       try {
-        await this.runSerialWrite(Opcode.set, key, { next: checkedContent(values[at] as Value) }, options, readNothing);
+        const next = values && checkedContent(values[at] as Value);
+        await this.runSerialWrite(values ? Opcode.set : Opcode.delete, key, { next }, options, readNothing);
         return { key, value: undefined, error: undefined };
       } catch (error) {
         return { key, value: undefined, error: error as MemDbError };
       }
     };
-    return Promise.all(keys.map(set));
+    return Promise.all(keys.map(write));
   }
 
   /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */

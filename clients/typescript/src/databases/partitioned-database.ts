@@ -127,12 +127,8 @@ export class PartitionedDatabase implements Database {
   }
 
   async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
-    checkOptions('a deletion', options);
-    const deleted = () => ({ value: undefined, error: undefined });
-    const results = await forManyKeys(checkedKeys(keys), this.#stored, (stored) =>
-      Promise.all(stored.map((key) => this.#client.delete(key, options).then(deleted, failed))),
-    );
-    return checkedResults(results, true);
+    const remove = (stored: Key[]) => resultsOf(this.#client.deleteMany(stored, options));
+    return checkedResults(await forManyKeys(checkedKeys(keys), this.#stored, remove), true);
   }
 
   deleteRange(options: DeleteRangeOptions): Promise<number> {

@@ -28,7 +28,13 @@ const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_
 /** Overhead of one batch item: the two length fields of a setMany entry. A getMany key needs less. */
 const ITEM_FIXED_BYTES = 8;
 
-const RESULT_FORM_BY_BATCH_KIND = { text: Form.text, bytes: Form.bytes, set: Form.nothing } as const;
+/** For each kind of batch: the opcode of its frames, and the opcode and the form of a key that goes by itself. */
+const REQUESTS = {
+  text: { frame: Opcode.getMany, single: Opcode.get, form: Form.text },
+  bytes: { frame: Opcode.getMany, single: Opcode.get, form: Form.bytes },
+  set: { frame: Opcode.setMany, single: Opcode.set, form: Form.nothing },
+  delete: { frame: Opcode.deleteMany, single: Opcode.delete, form: Form.nothing },
+} as const;
 
 /** The reply for one key of a batch: an error, or in `bytes` the value as text or bytes, as the caller asked. */
 interface KeyReply {
@@ -45,8 +51,8 @@ interface FrameKeys {
 }
 
 /**
- * Splits a getMany or setMany into frames, by the connection of each key and by size, and collects the answers. A key that must wait,
- * is repeated or fits no frame becomes a get or set of its own.
+ * Splits a batch into frames, by the connection of each key and by size, and collects the answers. A key that must wait,
+ * is repeated or fits no frame becomes a get, set or delete of its own.
  */
 export class Batches {
   readonly #operations: Operations;
@@ -64,10 +70,11 @@ export class Batches {
   splitAndSend(operation: Operation, { batch, indexes }: BatchPart, routes: Routes): void {
     const operations = this.#operations;
     const groups = new Map<Link, FrameKeys>();
+    const hasFrames = batch.kind !== 'delete' || routes.can.wholeBatches;
     for (const index of indexes) {
       const key = batch.keys[index] as Key;
       const length = this.#scratch.load(key);
-      if (!isValidKeyLength(length, operation.isWrite)) {
+      if (!isValidKeyLength(length, batch.kind === 'set')) {
         operations.failKey(batch, index, keyLengthError(length));
         continue;
       }
@@ -77,7 +84,7 @@ export class Batches {
       const bytes = ITEM_FIXED_BYTES + length + byteLength(batch.values[index] ?? '');
       const isUsual =
         !place.isInDoubt && !place.isSealed && place.passed === 'no' && place.queue?.lastInDoubt === undefined;
-      const chosen = isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
+      const chosen = hasFrames && isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
       const link = chosen && operations.order.admit(place, chosen);
       if (link === undefined) {
         // The frames so far go first, since they may have an earlier call on this key.
@@ -148,8 +155,8 @@ export class Batches {
 
   #singleOut(frame: Operation, batch: Batch, index: number): Operation {
     const single = this.#operations.fork(frame, undefined);
-    single.opcode = batch.kind === 'set' ? Opcode.set : Opcode.get;
-    single.form = RESULT_FORM_BY_BATCH_KIND[batch.kind];
+    single.opcode = REQUESTS[batch.kind].single;
+    single.form = REQUESTS[batch.kind].form;
     single.key = batch.keys[index] as Key;
     single.value = batch.values[index] ?? '';
     single.place = batch.places[index];
@@ -164,7 +171,7 @@ export class Batches {
 
   #sendFrame(operation: Operation, batch: Batch, group: FrameKeys, link: Link): void {
     const frame = this.#operations.fork(operation, new BatchPart(batch, group.indexes));
-    frame.opcode = batch.kind === 'set' ? Opcode.setMany : Opcode.getMany;
+    frame.opcode = REQUESTS[batch.kind].frame;
     frame.hash = (batch.places[group.indexes[0] as number]?.queue?.hash ?? 0) >>> 0;
     group.indexes = [];
     group.bytes = 0;

@@ -14,7 +14,7 @@ import type { ReplyListener } from '../connection/pending-replies.js';
 import { type QueuedCall, type Repeat, Stage } from '../request/queued-call.js';
 import type { CallOrder } from './call-order.js';
 
-/** Gives the answer to a `set`, `delete` or `setMany` that the client has gone on without to the writes that were in it. */
+/** Gives the answer to a plain write, or a batch of them, that the client has gone on without to the writes that were in it. */
 export class LateReply implements ReplyListener {
   readonly #order: CallOrder;
   readonly #writes: readonly QueuedCall[];
@@ -32,16 +32,17 @@ export class LateReply implements ReplyListener {
   }
 
   onReply(bytes: Uint8Array, view: DataView, frame: number, end: number): void {
+    const opcode = frameOpcode(view, frame);
     if ((frameFlags(view, frame) & Flag.error) !== 0) {
       const { outcome } = decodeErrorBody(bytes, view, frame + FRAME_HEADER_BYTES, end);
       this.#tell(() => outcome);
-    } else if (frameOpcode(view, frame) === Opcode.setMany) {
-      const items = decodeBatchReply(bytes, view, frame, end, Opcode.setMany);
+    } else if (opcode === Opcode.setMany || opcode === Opcode.deleteMany) {
+      const items = decodeBatchReply(bytes, view, frame, end, opcode);
       const outcomes = items.map((item) => (item.kind === 'error' ? item.error.outcome : 'applied'));
       this.#tell((index) => outcomes[index] ?? 'unknown');
     } else
       this.#tell(() =>
-        isRefusedDeletion(frameOpcode(view, frame), frameFlags(view, frame)) ? 'not-applied' : 'applied',
+        isRefusedDeletion(opcode, frameFlags(view, frame)) ? 'not-applied' : 'applied',
       );
   }
 

@@ -1,6 +1,6 @@
 /** Counts of operations and connections since the client was created. */
 export interface Statistics {
-  /** Number of operations called; each key of `getMany` or `setMany` counts as one. */
+  /** Number of operations called; each key of `getMany`, `setMany` or `deleteMany` counts as one. */
   operations: number;
   succeeded: number;
   /** Operations that failed without any effect. */

@@ -2,18 +2,18 @@ import type { MemDbError } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
 import type { QueuedCall } from './queued-call.js';
 
-/** The result for one key of `getMany` or `setMany`: a value (undefined if the key is absent), or an error. */
+/** The result for one key of `getMany`, `setMany` or `deleteMany`: a value (undefined if the key is absent), or an error. */
 export type ManyResult<Result> =
   | { readonly key: Key; readonly value: Result; readonly error: undefined }
   | { readonly key: Key; readonly value: undefined; readonly error: MemDbError };
 
-export type BatchKind = 'text' | 'bytes' | 'set';
+export type BatchKind = 'text' | 'bytes' | 'set' | 'delete';
 
-/** One `getMany` or `setMany` of a caller: it is done when every key has a result. */
+/** One `getMany`, `setMany` or `deleteMany` of a caller: it is done when every key has a result. */
 export class Batch {
   readonly kind: BatchKind;
   readonly keys: readonly Key[];
-  /** The values of a setMany, in the order of `keys`; empty for a getMany. */
+  /** The values of a setMany, in the order of `keys`; otherwise empty. */
   readonly values: readonly Value[];
   readonly places: (QueuedCall | undefined)[];
   readonly #results: (ManyResult<unknown> | undefined)[];

@@ -203,7 +203,7 @@ export class ClientActor implements Actor {
     const { workload } = this.#context;
     const keys = Array.from({ length: 1 + random.below(BATCH_KEYS_MAX) }, () => workload.pickKey(random));
     if (random.chance(0.5)) this.#getMany(keys);
-    else this.#setMany([...new Set(keys)]);
+    else this.#writeMany([...new Set(keys)], !random.chance(this.#context.options.deleteShare / 3));
   }
 
   /** All keys, or those with a prefix. */
@@ -241,27 +241,29 @@ export class ClientActor implements Actor {
     );
   }
 
-  #setMany(keys: readonly string[]): void {
+  #writeMany(keys: readonly string[], isSet: boolean): void {
     const random = this.#random;
     const { workload, broken } = this.#context;
     const consistency = random.pick(this.#writeLevels);
     const level = LEVEL[consistency];
-    const writes = keys.map((key) => workload.beginWrite(random, key, true, level, `${this.#name} in a batch`));
+    const writes = keys.map((key) => workload.beginWrite(random, key, isSet, level, `${this.#name} in a batch`));
     const token = this.#tokenNow();
     const ends = writes.map((write) => this.#writeEnds(write, token));
     const entries = writes.map((write) => [write.key, write.value ?? ''] as const);
+    const options = { consistency, ...this.#timeout() };
+    const call = isSet ? 'setMany' : 'deleteMany';
     this.#run(
-      resultsOf(this.#db.setMany(entries, { consistency, ...this.#timeout() })),
+      resultsOf(isSet ? this.#db.setMany(entries, options) : this.#db.deleteMany(keys, options)),
       (results) => {
         for (const [index, write] of writes.entries()) {
           const result = results[index];
           if (result?.key !== write.key) {
-            broken.add(`setMany answered ${String(result?.key)} in its place`, write.key);
+            broken.add(`${call} answered ${String(result?.key)} in its place`, write.key);
           } else if (result.error === undefined) ends[index][0]();
           else ends[index][1](result.error);
         }
       },
-      () => broken.add('setMany rejected as a whole'),
+      () => broken.add(`${call} rejected as a whole`),
     );
   }
 

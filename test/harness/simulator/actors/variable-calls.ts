@@ -37,7 +37,7 @@ async function lastOf(results: Promise<ManyResult<unknown>[]>): Promise<unknown>
   return value;
 }
 
-export const STRING_CALLS = ['get', 'get', 'getMany', 'contains', 'set', 'set', 'setMany', 'delete', 'cas'] as const;
+export const STRING_CALLS = ['get', 'get', 'getMany', 'contains', 'set', 'set', 'setMany', 'delete', 'deleteMany', 'cas'] as const;
 /** Those that an atomic database lacks. */
 export const REPLICA_CALLS = ['quorumGet', 'serial set', 'serial delete', 'change'] as const;
 type StringCall = 'typed set' | (typeof STRING_CALLS)[number] | (typeof REPLICA_CALLS)[number];
@@ -83,6 +83,8 @@ export function stringVariable(db: Client | Database, key: string, calls: readon
         );
       case 'delete':
         return put(db.delete(key), undefined);
+      case 'deleteMany':
+        return put(lastOf(db.deleteMany([`${key}:beside`, key])), undefined);
       case 'serial delete':
         return put(db.delete(key, serial), undefined);
       case 'cas':

@@ -1,0 +1,238 @@
+import {
+  Consistency,
+  capabilitiesOf,
+  copyBytes,
+  Opcode,
+  OutgoingBuffer,
+  ProtocolError,
+  partitionOfHash,
+  VERSION_HEADER_BYTES,
+  writeStamp,
+} from '@memdb/protocol';
+import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
+import { type ReplyTarget, saltedHash } from '../requests/replies.js';
+import { Request } from '../requests/request.js';
+import type { Store } from '../storage/store.js';
+import type { LocalReads } from './local-reads.js';
+import type { KeyReads } from './reads.js';
+import type { Replica } from './replica.js';
+
+/** The body of a comparison fits a frame at the smallest limits of a node. */
+const BODY_BYTES_MAX: number = 32 * 1024;
+/** Further keys are read singly, and bounded there. */
+const KEYS_IN_FLIGHT_MAX = 65_536;
+const POOLED_COMPARISONS_MAX = 64;
+/** A power of two. */
+const FILTER_SLOTS = 16_384;
+
+export interface BatchReadsOptions extends QuorumReadsOptions {
+  readonly self: number;
+  readonly store: Store;
+  readonly replica: Replica;
+  readonly reads: KeyReads;
+  readonly localReads: LocalReads;
+}
+
+/** The keys of one `getMany` that have the same replicas. The lists have an item for each. */
+class Comparison extends QuorumRead {
+  /** The body of its `compareVersions`. */
+  readonly body: OutgoingBuffer = new OutgoingBuffer();
+  count = 0;
+  readonly hashes: number[] = [];
+  /** The batch, or its wrapper for a sampled key. All have the same `out`. */
+  readonly targets: ReplyTarget[] = [];
+  readonly correlations: number[] = [];
+  /** Of this node's record when it was compared; 0 without one. */
+  readonly lsns: number[] = [];
+  /** Bit mask of the other replicas that hold the same version. */
+  readonly agreeing: number[] = [];
+}
+
+/**
+ * Coordinates the quorum reads of a `getMany` together (docs/design/quorum.md#batches). A key on which a majority agrees is answered
+ * from this node's store. Whatever else happens to it, it becomes a read of its own. Hot path.
+ *
+ * Invariant: a key is answered here only with the very record that a majority has vouched for, after its request had arrived.
+ */
+export class BatchReads extends QuorumReads<Comparison> {
+  readonly #options: BatchReadsOptions;
+  /** The comparisons that are not sent yet, by the index of their replica set. */
+  readonly #unsent: Map<number, Comparison> = new Map();
+  readonly #pool: Comparison[] = [];
+  /** How many unanswered keys there are, by their `saltedHash`. */
+  readonly #filter: Uint32Array = new Uint32Array(FILTER_SLOTS);
+  readonly #request: Request = new Request();
+  #keys = 0;
+
+  constructor(options: BatchReadsOptions) {
+    super(options);
+    this.#options = options;
+    this.#request.opcode = Opcode.get;
+    this.#request.consistency = Consistency.quorum;
+  }
+
+  override get pending(): number {
+    return this.#keys;
+  }
+
+  /** Takes a `get` of a batch, whose key has this node among its replicas. Returns false if it needs a read of its own. */
+  take(request: Request, set: ReplicaSet): boolean {
+    const { target, keyValue } = request;
+    const { hash, bytes, view, keyStart, keyLength } = keyValue;
+    const itemBytes = VERSION_HEADER_BYTES + keyLength;
+    if (request.consistency !== Consistency.quorum || itemBytes > BODY_BYTES_MAX || !this.#mayCompare(hash)) return false;
+    let comparison = this.#unsent.get(set.index);
+    if (comparison !== undefined && (comparison.target?.out !== target.out || comparison.body.end + itemBytes > BODY_BYTES_MAX)) {
+      this.#unsent.delete(set.index);
+      this.start(comparison);
+      comparison = undefined;
+    }
+    const version = this.#options.replica.vouchedVersion(hash, view, keyStart, keyLength);
+    if (version === undefined) return false;
+    comparison ??= this.#open(request, set);
+    const { body } = comparison;
+    const at = body.reserve(itemBytes);
+    body.view.setUint32(at, version.held | (keyLength << 16), true);
+    writeStamp(body.view, at + 4, version.counter, version.node);
+    copyBytes(body.bytes, body.view, at + VERSION_HEADER_BYTES, bytes, view, keyStart, keyLength);
+    const index = comparison.count++;
+    comparison.hashes[index] = hash;
+    comparison.targets[index] = target;
+    comparison.correlations[index] = request.correlation;
+    comparison.lsns[index] = version.lsn;
+    comparison.agreeing[index] = 0;
+    this.#filter[slotOf(target.session, hash)]++;
+    this.#keys++;
+    return true;
+  }
+
+  /** The first replica of a cache must see all reads, since it evicts. */
+  #mayCompare(hash: number): boolean {
+    const { sets, store, zones, self } = this.#options;
+    if (this.#keys >= KEYS_IN_FLIGHT_MAX || !capabilitiesOf(sets.format).wholeBatches) return false;
+    return !store.evicts || zones.nearestReplicasOfHash(hash)[0] === self;
+  }
+
+  #open({ target, deadlineMs, keyValue }: Request, set: ReplicaSet): Comparison {
+    const { sets, turn } = this.#options;
+    const comparison = this.#pool.pop() ?? new Comparison();
+    comparison.target = target;
+    comparison.consistency = Consistency.quorum;
+    comparison.deadlineMs = deadlineMs;
+    comparison.partition = partitionOfHash(keyValue.hash, sets.partitions);
+    this.#unsent.set(set.index, comparison);
+    turn.wake();
+    return comparison;
+  }
+
+  /** Sends the comparisons of this turn. */
+  flush(): void {
+    if (this.#unsent.size === 0) return;
+    for (const comparison of this.#unsent.values()) this.start(comparison);
+    this.#unsent.clear();
+  }
+
+  /** False if `session` surely has no unanswered key with this hash here. */
+  mayHave(session: object, hash: number): boolean {
+    return this.#keys !== 0 && this.#filter[slotOf(session, hash)] !== 0;
+  }
+
+  isInFlight(session: object, hash: number): boolean {
+    if (!this.mayHave(session, hash)) return false;
+    return [...this.#unsent.values(), ...this.all()].some(({ target, hashes, count }) => {
+      const index = target?.session === session ? hashes.indexOf(hash) : -1;
+      return index !== -1 && index < count;
+    });
+  }
+
+  /** The keys of a comparison may no longer have the same replicas. */
+  override onEpoch(): void {
+    const comparisons = [...this.#unsent.values(), ...this.all()];
+    this.#unsent.clear();
+    for (const comparison of comparisons) this.fail(comparison);
+  }
+
+  protected override replicasToAsk(partition: number): Uint16Array {
+    return this.#options.zones.followersOf(partition);
+  }
+
+  protected override query(comparison: Comparison, link: PeerLink): void {
+    const { body, id } = comparison;
+    const at = link.begin(Opcode.compareVersions, 0, id, this.remainingMs(comparison), body.end);
+    copyBytes(link.out.bytes, link.out.view, at, body.bytes, body.view, 0, body.end);
+  }
+
+  protected override queryLocalReplica(comparison: Comparison): void {
+    comparison.answered |= 1 << comparison.set.selfIndex;
+    comparison.confirm(comparison.set.selfIndex);
+    this.advance(comparison);
+  }
+
+  protected override merge(
+    comparison: Comparison,
+    at: number,
+    bytes: Uint8Array,
+    _view: DataView,
+    start: number,
+    end: number,
+  ): void {
+    const { count, agreeing } = comparison;
+    if (end - start !== count) throw new ProtocolError('bad-request', start, `${end - start} answers for ${count} keys`);
+    for (let index = 0; index < count; index++) if (bytes[start + index] === 1) agreeing[index] |= 1 << at;
+    comparison.answered |= 1 << at;
+    comparison.confirm(at);
+  }
+
+  protected override finish(comparison: Comparison): void {
+    this.#end(comparison, true);
+  }
+
+  /** Each key then finds out by itself why it fails, if it does. */
+  protected override fail(comparison: Comparison): void {
+    this.#end(comparison, false);
+  }
+
+  #end(comparison: Comparison, isAnswered: boolean): void {
+    const { store, reads, localReads } = this.#options;
+    const { body, count, hashes, targets, correlations, lsns, agreeing } = comparison;
+    const target = comparison.target as ReplyTarget;
+    const own = 1 << comparison.set.selfIndex;
+    const request = this.#request;
+    const { keyValue } = request;
+    this.release(comparison);
+    request.deadlineMs = comparison.deadlineMs;
+    keyValue.bytes = body.bytes;
+    keyValue.view = body.view;
+    for (let index = 0, item = 0; index < count; index++, item = keyValue.keyStart + keyValue.keyLength) {
+      const hash = hashes[index];
+      request.target = targets[index];
+      request.correlation = correlations[index];
+      keyValue.hash = hash;
+      keyValue.keyStart = item + VERSION_HEADER_BYTES;
+      keyValue.keyLength = body.view.getUint16(item + 2, true);
+      this.#filter[slotOf(target.session, hash)]--;
+      const isAgreed = isAnswered && comparison.isQuorum(agreeing[index] | own);
+      const has = isAgreed && store.lookup(hash, body.view, keyValue.keyStart, keyValue.keyLength);
+      if (isAgreed && this.#isUnchanged(has, lsns[index])) localReads.answerWithFound(request, has);
+      else reads.read(request);
+    }
+    this.#keys -= count;
+    comparison.count = targets.length = 0;
+    body.clear();
+    if (this.#pool.length < POOLED_COMPARISONS_MAX) this.#pool.push(comparison);
+  }
+
+  /** Whether `store.found` is what was compared. A serial value expires only through a round. */
+  #isUnchanged(has: boolean, lsn: number): boolean {
+    const { store, turn } = this.#options;
+    const { found } = store;
+    if (!has || found.lsn !== lsn) return !has && lsn === 0;
+    return !found.serial || found.expiresAtMs === 0 || found.expiresAtMs > turn.wallMs;
+  }
+}
+
+function slotOf(session: object, hash: number): number {
+  return saltedHash(session, hash) & (FILTER_SLOTS - 1);
+}
