@@ -3,6 +3,9 @@
  * stored are sliced from the source text instead. All functions here need text that `JSON.parse` has accepted.
  */
 
+/** A double holds every number of up to 15 digits without an exponent. */
+const MAY_BE_INEXACT = /\d[\d.]{15}|\d[eE]/;
+
 /** A member of an object, or an item of an array. */
 export interface JsonPart {
   /** The member's name; undefined for an item of an array. */
@@ -47,6 +50,7 @@ export function storedText(source: string): string {
  * is none. 0.1 and 6.02e23 are exact in this sense; 9007199254740993 and 1e400 are not.
  */
 export function inexactNumber(json: string): string | undefined {
+  if (!MAY_BE_INEXACT.test(json)) return undefined;
   const token = /"|\d[\d.e+-]*/gi;
   for (let found = token.exec(json); found !== null; found = token.exec(json)) {
     const [text] = found;

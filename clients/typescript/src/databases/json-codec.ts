@@ -77,7 +77,12 @@ export class JsonCodec<Output, Input> {
   }
 
   decode(bytes: Uint8Array | undefined): Output | undefined | Promise<Output> {
-    return bytes && run(this.#read(parseExactly(bytes).parsed, 'wrong-type', 'The stored value'));
+    return bytes && this.#readStored(parseExactly(bytes).parsed);
+  }
+
+  /** Hot path. */
+  #readStored(parsed: unknown): Output | Promise<Output> {
+    return this.#schema === undefined ? (parsed as Output) : run(this.#read(parsed, 'wrong-type', 'The stored value'));
   }
 
   /** What the function of an update makes of a key's bytes. Throws MemDbError at once if `change` is no function. */
@@ -109,7 +114,7 @@ export class JsonCodec<Output, Input> {
   /** Begins an update of the value with these bytes. */
   async open(bytes: Uint8Array | undefined): Promise<Opened<Output, Input>> {
     const stored = bytes && parseExactly(bytes);
-    const value = stored && (await run(this.#read(stored.parsed, 'wrong-type', 'The stored value')));
+    const value = stored && (await this.#readStored(stored.parsed));
     const isLossless = stored === undefined || (this.#schema === undefined && JSON.stringify(value) === stored.text);
     const merge = isLossless ? undefined : new JsonMerge(shapeOf(value), stored.text);
     return { value, encode: (next) => run(this.#updated(next, merge)) };

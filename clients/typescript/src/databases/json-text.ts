@@ -9,7 +9,7 @@ export function parseExactly(bytes: Uint8Array): { readonly text: string; readon
   const text = textOf(bytes).trim();
   let parsed: unknown;
   try {
-    parsed = JSON.parse(isUtf8(bytes) ? text : '');
+    parsed = JSON.parse(!text.includes('\ufffd') || isUtf8(bytes) ? text : '');
   } catch (cause) {
     throw new MemDbError('wrong-type', 'The stored value is not JSON; read it with get or getBytes.', { cause });
   }
@@ -36,10 +36,29 @@ export function exactJson(given: unknown, allowsToJson: boolean, outerName = '')
     );
   }
   try {
-    return JSON.stringify(given, check);
+    // With a replacer, `stringify` takes several times as long.
+    return isPlainData(given, PLAIN_DEPTH_MAX) ? JSON.stringify(given) : JSON.stringify(given, check);
   } catch (error) {
     throw error instanceof MemDbError ? error : badArgument(`JSON cannot hold the value: ${(error as Error).message}`);
   }
+}
+
+/** Deeper values, among them those with cycles, are left to the replacer. */
+const PLAIN_DEPTH_MAX = 8;
+
+/** Whether a value has nothing but text, finite numbers, booleans, null, arrays and plain objects. Hot path. */
+function isPlainData(value: unknown, depth: number): boolean {
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+  if (value === null) return true;
+  const prototype = Object.getPrototypeOf(value);
+  if (depth === 0 || 'toJSON' in value) return false;
+  if (prototype === Array.prototype) {
+    for (const item of value as unknown[]) if (!isPlainData(item, depth - 1)) return false;
+    return true;
+  }
+  if (prototype !== Object.prototype || Symbol.toStringTag in value) return false;
+  for (const name in value) if (!isPlainData((value as Record<string, unknown>)[name], depth - 1)) return false;
+  return true;
 }
 
 /** The JSON of an object. A field without JSON is left out. */
