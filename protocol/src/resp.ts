@@ -11,11 +11,16 @@ export type RespValue =
   | readonly RespValue[];
 
 const [CR, LF] = [13, 10];
+const [INTEGER, STRING, ARRAY] = Buffer.from(':$*');
+/** A line of this length has a number that a double holds exactly. */
+const SHORT_LINE_BYTES = 15;
 const LINE_BYTES_MAX: number = 64 * 1024;
+
+const NO_BYTES = Buffer.alloc(0);
 
 /** Reads RESP2 as it arrives: the replies of a server, or the commands that a primary sends to a replica. */
 export class RespParser {
-  #bytes: Buffer = Buffer.alloc(0);
+  #bytes: Buffer = NO_BYTES;
   #at = 0;
   /** The number of bytes before `#bytes`. */
   #dropped = 0;
@@ -86,7 +91,7 @@ export class RespParser {
   }
 }
 
-function integerAt(bytes: Buffer, start: number, end: number): number {
+function integerAt(bytes: Uint8Array, start: number, end: number): number {
   const isNegative = bytes[start] === 0x2d;
   if (end === start + Number(isNegative)) throw notResp(start);
   let number = 0;
@@ -102,8 +107,38 @@ function notResp(offset: number): ProtocolError {
   return new ProtocolError('bad-request', offset, 'it does not speak the protocol of Redis');
 }
 
-/** Reads one whole RESP2 reply. Its strings share memory with `bytes`. Throws ProtocolError. */
+/** Where the value that `readPlain` has last returned ends. */
+let plainEnd = 0;
+
+/** Reads a short number, a string or nil, or an array of those; undefined for anything else. Hot path. */
+function readPlain(bytes: Uint8Array, start: number, end: number, mayBeArray: boolean): RespValue | undefined {
+  const type = bytes[start];
+  let lineEnd = start;
+  while (lineEnd < start + SHORT_LINE_BYTES && bytes[lineEnd] !== CR) lineEnd++;
+  const isKnown = type === INTEGER || type === STRING || (type === ARRAY && mayBeArray);
+  if (!isKnown || lineEnd + 2 > end || bytes[lineEnd] !== CR || bytes[lineEnd + 1] !== LF) return undefined;
+  const number = integerAt(bytes, start + 1, lineEnd);
+  plainEnd = lineEnd + 2;
+  if (type === INTEGER) return number;
+  if (number < 0) return null;
+  if (type === STRING) {
+    plainEnd += number + 2;
+    const { buffer, byteOffset } = bytes;
+    return plainEnd > end ? undefined : Buffer.from(buffer, byteOffset + lineEnd + 2, number);
+  }
+  const items: RespValue[] = [];
+  while (items.length < number) {
+    const item = readPlain(bytes, plainEnd, end, false);
+    if (item === undefined) return undefined;
+    items.push(item);
+  }
+  return items;
+}
+
+/** Reads one whole RESP2 reply. Its strings share memory with `bytes`. Throws ProtocolError. Hot path. */
 export function decodeResp(bytes: Uint8Array): RespValue {
+  const plain = readPlain(bytes, 0, bytes.length, true);
+  if (plain !== undefined && plainEnd === bytes.length) return plain;
   const parser = new RespParser();
   parser.push(bytes);
   const value = parser.next();

@@ -10,6 +10,8 @@ export const STAMP_WINDOW_MAX: number = 2 ** 22;
 /** The most that terms add to a frame. */
 export const TERMS_BYTES_MAX = 40;
 
+/** The frame flag of `passesReads`. Nodes of release 0.8.0 ignore it. */
+const PASSES_READS = 8192;
 const NONE: number = Number.POSITIVE_INFINITY;
 const TERM_FLAGS: number = Flag.bound | Flag.floor | Flag.since | Flag.followedUpTo | Flag.follows;
 
@@ -28,6 +30,8 @@ export class Terms {
   followedUpTo = 0;
   /** Of a serial write: it must not be evaluated before the id of its session with this sequence number. */
   follows = 0;
+  /** Of a write in a space or an atomic database: no unanswered read of its connection has one of its keys. It is only a flag. */
+  passesReads = false;
 
   get isBounded(): boolean {
     return this.bound !== NONE;
@@ -41,6 +45,7 @@ export class Terms {
   clear(): void {
     this.bound = this.since = NONE;
     this.floor = this.followedUpTo = this.follows = 0;
+    this.passesReads = false;
   }
 
   copyFrom(other: Terms): void {
@@ -49,6 +54,7 @@ export class Terms {
     this.since = other.since;
     this.followedUpTo = other.followedUpTo;
     this.follows = other.follows;
+    this.passesReads = other.passesReads;
   }
 
   /** Appends them to the last frame of `out`, which begins at `frame`. Hot path. */
@@ -58,12 +64,14 @@ export class Terms {
     if (this.since !== NONE) appendTerm(out, frame, Flag.since, this.since);
     if (this.followedUpTo !== 0) appendTerm(out, frame, Flag.followedUpTo, this.followedUpTo);
     if (this.follows !== 0) appendTerm(out, frame, Flag.follows, this.follows);
+    if (this.passesReads) out.view.setUint16(frame + 6, frameFlags(out.view, frame) | PASSES_READS, true);
   }
 
   /** Reads those of the frame `[frame, end)`, and returns the end of its body. Throws ProtocolError. Hot path. */
   read(view: DataView, frame: number, end: number): number {
     this.clear();
     const flags = frameFlags(view, frame);
+    this.passesReads = (flags & PASSES_READS) !== 0;
     if ((flags & TERM_FLAGS) === 0) return end;
     const bodyEnd = end - termsBytes(view, frame);
     if (bodyEnd < frame + FRAME_HEADER_BYTES) throw new ProtocolError('bad-request', frame, 'the terms are cut');

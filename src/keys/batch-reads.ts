@@ -82,9 +82,13 @@ export class BatchReads extends QuorumReads<Comparison> {
     const { target, keyValue } = request;
     const { hash, bytes, view, keyStart, keyLength } = keyValue;
     const itemBytes = VERSION_HEADER_BYTES + keyLength;
-    if (request.consistency !== Consistency.quorum || itemBytes > BODY_BYTES_MAX || !this.#mayCompare(hash)) return false;
+    if (request.consistency !== Consistency.quorum || itemBytes > BODY_BYTES_MAX || !this.#mayCompare(hash))
+      return false;
     let comparison = this.#unsent.get(set.index);
-    if (comparison !== undefined && (comparison.target?.out !== target.out || comparison.body.end + itemBytes > BODY_BYTES_MAX)) {
+    if (
+      comparison !== undefined &&
+      (comparison.target?.out !== target.out || comparison.body.end + itemBytes > BODY_BYTES_MAX)
+    ) {
       this.#unsent.delete(set.index);
       this.start(comparison);
       comparison = undefined;
@@ -179,7 +183,8 @@ export class BatchReads extends QuorumReads<Comparison> {
     end: number,
   ): void {
     const { count, agreeing } = comparison;
-    if (end - start !== count) throw new ProtocolError('bad-request', start, `${end - start} answers for ${count} keys`);
+    if (end - start !== count)
+      throw new ProtocolError('bad-request', start, `${end - start} answers for ${count} keys`);
     for (let index = 0; index < count; index++) if (bytes[start + index] === 1) agreeing[index] |= 1 << at;
     comparison.answered |= 1 << at;
     comparison.confirm(at);

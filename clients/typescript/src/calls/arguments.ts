@@ -43,6 +43,13 @@ export function checkedBytes(content: Key | Value): Uint8Array {
   return bytesOf(checkedContent(content));
 }
 
+/** Like `checkedKeyBytes`, but short text stays text. Hot path. */
+export function checkedKey(name: Key): Key {
+  const isSurelyValid =
+    typeof name === 'string' && isValidKeyLength(3 * name.length) && typeErrorOf(name) === undefined;
+  return isSurelyValid ? name : checkedKeyBytes(name);
+}
+
 /** Converts the key of a serial operation to bytes, without copying a byte array. Throws MemDbError if it is invalid. */
 export function checkedKeyBytes(name: Key): Uint8Array {
   const problem = typeErrorOf(name);

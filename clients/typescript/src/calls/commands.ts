@@ -1,31 +1,34 @@
 import {
+  type AnsweredRange,
+  appendSerialRequest,
+  briefCopy,
   type CommandsReply,
   type CommandWords,
   decodeCommandsReply,
   decodeResp,
-  encodeCommands,
   encodeMessage,
-  encodeSerialRequest,
   type Message,
   Namespace,
   Opcode,
+  type OperationId,
   ProtocolError,
   type RespValue,
-  type SerialRequest,
   stampCounter,
   stampNode,
   VALUE_BYTES_HARD_MAX,
   type WireStamp,
 } from '@memdb/protocol';
-import type { Key, OperationOptions } from '../options.js';
+import type { Key, OperationOptions, Value } from '../options.js';
 import { commandsTooLargeError } from '../request/failures.js';
-import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
+import type { PreparedRequest, ReadBody, RequestBody } from '../request/prepared-request.js';
+import { byteLength } from '../request/text.js';
 import { checkedKeyBytes } from './arguments.js';
 import type { Calls } from './calls.js';
-import { type SerialOperation, serialKeyOperation } from './serial-operation.js';
+import { type SerialOperation, WITH_ANSWERED_BYTES_MAX } from './serial-operation.js';
 
 /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
 const COMMANDS_BYTES_MAX: number = VALUE_BYTES_HARD_MAX - 32;
+const RESP_VERSION = 2;
 
 export interface RelayOptions extends OperationOptions {
   /** Whether the commands run inside the space at the key. */
@@ -40,30 +43,101 @@ export async function runCommands(
   isWrite: boolean,
   options: RelayOptions | undefined,
 ): Promise<CommandsReply> {
-  if (isWrite) return calls.serial(executeOperation(name, commands, options?.space), options, decodeCommandsReply);
-  return calls.prepared(queryRequest(name, commands, decodeCommandsReply, options?.space), options);
+  const key = ownCopyOf(checkedKeyBytes(name));
+  if (isWrite) return calls.serial(executeOperation(key, commands, options?.space), options, decodeCommandsReply);
+  return calls.prepared(queryRequest(key, commands, decodeCommandsReply, options?.space), options);
 }
 
-/** Builds the serial operation for commands that may write. Throws MemDbError for a bad key or too many bytes. */
-export function executeOperation(name: Key, commands: readonly CommandWords[], isSpace = false): SerialOperation {
-  return serialKeyOperation(isSpace ? Opcode.spaceExecute : Opcode.execute, name, fieldsOf(commands));
+/** A Redis command with its keys. Text is encoded as late as it is sent, straight into the connection's buffer. */
+export type Words = readonly Value[];
+
+/**
+ * Builds the serial operation for commands that may write. Nobody may change the bytes of `key`. Throws MemDbError for a bad key or too
+ * many bytes. Hot path.
+ */
+export function executeOperation(
+  key: Uint8Array,
+  commands: readonly Words[],
+  isSpace = false,
+  isConditional = false,
+): SerialOperation {
+  const isShort = checkedKeyBytes(key).length + checkedSizeOf(commands) <= WITH_ANSWERED_BYTES_MAX;
+  const own = ownWordsOf(commands, key);
+  const encode: SerialOperation['encode'] = (id, isRepeated, range) =>
+    bodyOf(key, own, id, isShort ? range : undefined, isRepeated);
+  const opcode = isSpace ? Opcode.spaceExecute : Opcode.execute;
+  return { opcode, namespace: Namespace.key, key, encode, isConditional };
 }
 
-/** Builds the request for commands that only read. Throws MemDbError for a bad key or too many bytes. */
+/** Likewise, the request for commands that only read. */
 export function queryRequest<Result>(
-  name: Key,
-  commands: readonly CommandWords[],
+  key: Uint8Array,
+  commands: readonly Words[],
   read: ReadBody<Result>,
   isSpace = false,
 ): PreparedRequest<Result> {
-  const target = { namespace: Namespace.key, key: checkedKeyBytes(name) };
-  const body = encodeSerialRequest({ ...fieldsOf(commands), ...target, id: undefined, isRepeated: false }, false);
+  const name = { namespace: Namespace.key, key: checkedKeyBytes(key) };
+  checkedSizeOf(commands);
   return {
     opcode: isSpace ? Opcode.spaceQuery : Opcode.query,
-    body,
-    target: { kind: 'owners', name: target, skip: 0 },
+    body: bodyOf(key, ownWordsOf(commands, key), undefined, undefined, false),
+    target: { kind: 'owners', name, skip: 0 },
     read,
   };
+}
+
+function bodyOf(
+  key: Uint8Array,
+  commands: readonly Words[],
+  id: OperationId | undefined,
+  answered: AnsweredRange | undefined,
+  isRepeated: boolean,
+): RequestBody {
+  return (out) => {
+    const namespace = Namespace.key;
+    appendSerialRequest(
+      out,
+      { namespace, key, ttlMs: 0, expiresAtMs: 0, id, answered, isRepeated, expected: undefined, value: undefined },
+      false,
+    );
+    const versionAt = out.reserve(1);
+    out.bytes[versionAt] = RESP_VERSION;
+    for (const words of commands) {
+      const countAt = out.reserve(4);
+      out.view.setUint32(countAt, words.length, true);
+      for (const word of words) {
+        const at = out.reserve(4);
+        if (typeof word === 'string') out.appendText(word);
+        else out.append(word);
+        out.view.setUint32(at, out.end - at - 4, true);
+      }
+    }
+  };
+}
+
+function ownCopyOf(bytes: Uint8Array): Uint8Array {
+  return briefCopy(bytes, 0, bytes.length);
+}
+
+/** A program may change its bytes once the call has returned. */
+function ownWordsOf(commands: readonly Words[], key: Uint8Array): readonly Words[] {
+  return commands.map((words) =>
+    words.map((word) => (typeof word === 'string' || word === key ? word : ownCopyOf(word))),
+  );
+}
+
+/** At least the bytes of the encoded commands. A character takes at most three, so short text need not be measured. */
+function checkedSizeOf(commands: readonly Words[]): number {
+  let bytes = 1;
+  for (const words of commands) {
+    bytes += 4;
+    for (const word of words) bytes += 4 + 3 * word.length;
+  }
+  if (bytes <= WITH_ANSWERED_BYTES_MAX / 2) return bytes;
+  bytes = 1;
+  for (const words of commands) bytes = words.reduce((sum, word) => sum + 4 + byteLength(word), bytes + 4);
+  if (bytes > COMMANDS_BYTES_MAX) throw commandsTooLargeError(bytes);
+  return bytes;
 }
 
 /** The reply to a `query` or `execute`. */
@@ -80,13 +154,6 @@ export function readStepReply(bytes: Uint8Array, view: DataView, start: number, 
   const { applied, replies } = decodeCommandsReply(bytes, view, start, end);
   const stamp = { counter: stampCounter(view, start), node: stampNode(view, start) };
   return { applied, stamp, replies: replies.map(decodeResp) };
-}
-
-function fieldsOf(commands: readonly CommandWords[]): Pick<SerialRequest, 'expected' | 'value' | 'ttlMs'> {
-  let bytes = 1;
-  for (const words of commands) bytes = words.reduce((sum, word) => sum + 4 + word.length, bytes + 4);
-  if (bytes > COMMANDS_BYTES_MAX) throw commandsTooLargeError(bytes);
-  return { expected: undefined, value: encodeCommands(commands, 2), ttlMs: 0 };
 }
 
 export function publishRequest(message: Message): PreparedRequest<number> {

@@ -67,7 +67,7 @@ export interface AttemptOption {
 }
 
 /** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
-const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
+export const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
 
 /** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. A key is fixed if nobody changes its bytes. Throws MemDbError for a bad key. */
 export function serialKeyOperation(

@@ -1,13 +1,12 @@
-import { type CommandWords, decodeCommandsReply, decodeResp, type MemDbError, ProtocolError } from '@memdb/protocol';
-import { checkedBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import { COMMANDS_REPLY_FIXED_BYTES, decodeResp, type MemDbError, ProtocolError, STAMP_BYTES } from '@memdb/protocol';
+import { checkedContent, checkedPrefixBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
-import { executeOperation, queryRequest } from '../calls/commands.js';
+import { executeOperation, queryRequest, type Words } from '../calls/commands.js';
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import type { ReadBody } from '../request/prepared-request.js';
-import { bytesOf } from '../request/text.js';
-import { runCall, type Store } from '../request/tracing.js';
+import { runCall, type Store, withCall } from '../request/tracing.js';
 import { errorIn, type ReadReply } from './replies.js';
 
 /** A Redis command without its key: the name, and the arguments that follow the key. */
@@ -59,15 +58,13 @@ export class CollectionCommands implements Commands {
     this.#space = typeof home?.store === 'number' ? undefined : home?.store;
   }
 
-  async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
-    checkCollectionOptions(options);
+  query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
     return this.#run(command, options, false, (key, words, limits) =>
       this.#calls.prepared(queryRequest(key, [words], answerReader(read), this.#isInSpace), limits),
     );
   }
 
-  async execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
-    checkCollectionOptions(options);
+  execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
     return this.#run(command, options, true, (key, words, limits) =>
       this.#calls.serial(executeOperation(key, [words], this.#isInSpace), limits, answerReader(read)),
     );
@@ -86,21 +83,24 @@ export class CollectionCommands implements Commands {
     return this.#space !== undefined;
   }
 
-  /** The call is named after its command. */
+  /** The call is named after its command. Hot path. */
   #run<Result>(
     command: Command,
     options: OperationOptions | undefined,
     isWrite: boolean,
-    send: (key: Uint8Array, words: CommandWords, options: OperationOptions | undefined) => Promise<Answer<Result>>,
+    send: (key: Uint8Array, words: Words, options: OperationOptions | undefined) => Promise<Answer<Result>>,
   ): Promise<Result> {
-    return runCall(command[0].toLowerCase(), this.#calledName, this.#space, async () => {
-      const words = this.#wordsOf(command);
-      return resultOf(await this.#withKey((key, limits) => send(key, words, limits), options, isWrite));
+    const begin = (): Promise<Answer<Result>> => {
+      checkCollectionOptions(options);
+      const words: Value[] = [command[0], this.#name];
+      for (let at = 1; at < command.length; at++) words.push(checkedContent(command[at] as Value));
+      return this.#withKey((key, limits) => send(key, words, limits), options, isWrite);
+    };
+    const call = command[0].toLowerCase();
+    return runCall(call, this.#calledName, this.#space, begin, (answer) => {
+      if ('error' in answer) throw withCall(answer.error, call, this.#calledName);
+      return answer.result;
     });
-  }
-
-  #wordsOf([name, ...words]: Command): CommandWords {
-    return [bytesOf(name), this.#name, ...words.map(checkedBytes)];
   }
 }
 
@@ -111,17 +111,16 @@ export function checkCollectionOptions(options: CasOptions | undefined): void {
   checkOptions('a call on a collection', options);
 }
 
+/** `read` copies what it keeps, so the reply is read in place. */
 function answerReader<Result>(read: ReadReply<Result>): ReadBody<Answer<Result>> {
   return (bytes, view, start, end) => {
-    const { applied, replies } = decodeCommandsReply(bytes, view, start, end);
-    if (replies.length !== 1) throw new ProtocolError('bad-request', start, `${replies.length} replies to one command`);
-    const reply = decodeResp(replies[0] as Uint8Array);
+    const countAt = start + COMMANDS_REPLY_FIXED_BYTES;
+    const replyAt = countAt + 8;
+    if (replyAt > end || view.getUint32(countAt, true) !== 1 || view.getUint32(countAt + 4, true) !== end - replyAt)
+      throw new ProtocolError('bad-request', start, 'one command has not got one reply');
+    const applied = bytes[start + STAMP_BYTES] === 1;
+    const reply = decodeResp(bytes.subarray(replyAt, end));
     const error = errorIn(reply);
     return error === undefined ? { applied, result: read(reply) } : { applied, error };
   };
-}
-
-function resultOf<Result>(answer: Answer<Result>): Result {
-  if ('error' in answer) throw answer.error;
-  return answer.result;
 }

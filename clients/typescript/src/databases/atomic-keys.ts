@@ -2,6 +2,8 @@ import { CHANGE_COMMAND, encodeKeyChange, MemDbError, type RespValue, viewOf, ty
 import {
   checkComparison,
   checkedBytes,
+  checkedContent,
+  checkedKey,
   checkedKeyBytes,
   checkedKeys,
   checkedPairs,
@@ -129,13 +131,13 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   async delete(key: Key, options?: WriteOptions): Promise<void> {
-    checkedReply((await this.#step([['del', checkedKeyBytes(key)]], 'a deletion', options)).replies[0]);
+    checkedReply((await this.#step([['del', checkedKey(key)]], 'a deletion', options)).replies[0]);
   }
 
   async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
     const results = await forManyKeys(
       checkedKeys(keys),
-      (key) => ['del', checkedKeyBytes(key)],
+      (key) => ['del', checkedKey(key)],
       (commands) => this.#runMany(commands, 'a deletion', () => undefined, options),
     );
     return checkedResults(results, true);
@@ -300,7 +302,7 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   async #read<Result>(command: string, key: Key, read: ReadReply<Result>, options?: ReadOptions): Promise<Result> {
-    return read(checkedReply((await this.#step([[command, checkedKeyBytes(key)]], 'a read', options)).replies[0]));
+    return read(checkedReply((await this.#step([[command, checkedKey(key)]], 'a read', options)).replies[0]));
   }
 
   async #getMany<Result>(
@@ -310,7 +312,7 @@ export abstract class AtomicKeys implements Keyspace {
   ): Promise<ManyResult<Result>[]> {
     const results = await forManyKeys(
       checkedKeys(keys),
-      (key) => ['get', checkedKeyBytes(key)],
+      (key) => ['get', checkedKey(key)],
       (commands) => this.#runMany(commands, 'a read', read, options),
     );
     return checkedResults(results, false);
@@ -348,7 +350,7 @@ export abstract class AtomicKeys implements Keyspace {
 }
 
 function setCommand(key: Key, value: Value, options: CasOptions | undefined): Words {
-  return ['set', checkedKeyBytes(key), checkedBytes(value), ...expiryWords(options)];
+  return ['set', checkedKey(key), checkedContent(value), ...expiryWords(options)];
 }
 
 /** The command for a compare-and-set; undefined if it only asks whether the key is absent. */

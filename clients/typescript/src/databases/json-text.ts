@@ -48,7 +48,8 @@ const PLAIN_DEPTH_MAX = 8;
 
 /** Whether a value has nothing but text, finite numbers, booleans, null, arrays and plain objects. Hot path. */
 function isPlainData(value: unknown, depth: number): boolean {
-  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+  if (typeof value !== 'object')
+    return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
   if (value === null) return true;
   const prototype = Object.getPrototypeOf(value);
   if (depth === 0 || 'toJSON' in value) return false;

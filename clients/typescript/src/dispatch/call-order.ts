@@ -242,6 +242,13 @@ export function isFirst(call: QueuedCall | undefined): boolean {
   return true;
 }
 
+/** Whether a read is just before this call in any of its queues. A node keeps the calls behind this one behind it too. */
+export function followsRead(call: QueuedCall): boolean {
+  for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling)
+    if (place.earlier?.kind === Kind.read) return true;
+  return false;
+}
+
 /** The sequence of the serial write that this one must not pass; 0 if there is none, or this one has several keys. */
 export function predecessorOf({ earlier, sibling }: QueuedCall): number {
   return sibling === undefined && earlier?.kind === Kind.serial ? earlier.call.sequence : 0;

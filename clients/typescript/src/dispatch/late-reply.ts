@@ -40,10 +40,7 @@ export class LateReply implements ReplyListener {
       const items = decodeBatchReply(bytes, view, frame, end, opcode);
       const outcomes = items.map((item) => (item.kind === 'error' ? item.error.outcome : 'applied'));
       this.#tell((index) => outcomes[index] ?? 'unknown');
-    } else
-      this.#tell(() =>
-        isRefusedDeletion(opcode, frameFlags(view, frame)) ? 'not-applied' : 'applied',
-      );
+    } else this.#tell(() => (isRefusedDeletion(opcode, frameFlags(view, frame)) ? 'not-applied' : 'applied'));
   }
 
   onLost(): void {

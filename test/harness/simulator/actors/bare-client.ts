@@ -303,7 +303,8 @@ function readReply(bytes: Uint8Array, view: DataView, start: number, end: number
     const resolved = decodeResolveReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...resolved.stamp, resolved };
   }
-  if (opcode === Opcode.getMany || opcode === Opcode.deleteMany) return { ...BLANK_REPLY, items: decodeBatchReply(bytes, view, start, end, opcode) };
+  if (opcode === Opcode.getMany || opcode === Opcode.deleteMany)
+    return { ...BLANK_REPLY, items: decodeBatchReply(bytes, view, start, end, opcode) };
   const absent = (flags & Flag.absent) !== 0;
   const isValue = opcode === Opcode.get && !absent;
   const value = isValue ? Buffer.from(bytes.subarray(body + STAMP_BYTES, end)).toString() : undefined;

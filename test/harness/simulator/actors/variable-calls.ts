@@ -37,7 +37,18 @@ async function lastOf(results: Promise<ManyResult<unknown>[]>): Promise<unknown>
   return value;
 }
 
-export const STRING_CALLS = ['get', 'get', 'getMany', 'contains', 'set', 'set', 'setMany', 'delete', 'deleteMany', 'cas'] as const;
+export const STRING_CALLS = [
+  'get',
+  'get',
+  'getMany',
+  'contains',
+  'set',
+  'set',
+  'setMany',
+  'delete',
+  'deleteMany',
+  'cas',
+] as const;
 /** Those that an atomic database lacks. */
 export const REPLICA_CALLS = ['quorumGet', 'serial set', 'serial delete', 'change'] as const;
 type StringCall = 'typed set' | (typeof STRING_CALLS)[number] | (typeof REPLICA_CALLS)[number];
