@@ -187,8 +187,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A node does not time the locks that it has recovered.',
     workload: 'locks',
     file: 'dist/src/server/locks/lock-keeper.js',
-    find: 'this.#reviewChanges();',
-    replace: 'store.changedLocks.take();',
+    find: '() => this.#planReview(); this.#reviewChanges();',
+    replace: '() => this.#planReview(); store.changedLocks.take();',
   },
   {
     name: 'lock-waiters-unreported',
