@@ -162,6 +162,13 @@ export class SpaceKeys extends DatabaseKeys {
     return new Set(this.dueNames(nowMs, most).filter((name) => this.find(name).hasEnded(nowMs)));
   }
 
+  areAllExpired(nowMs: number): boolean {
+    const { count } = this;
+    if (count === 0 || this.expiring !== count) return false;
+    const lastDueMs = sortableNumberAt(this.#tree.entryAt(count - 1)[0], 1);
+    return lastDueMs <= nowMs && this.expiredNames(nowMs, count).size === count;
+  }
+
   #rankOf(bound: string): number {
     return bound === ABOVE_ALL_NAMES ? this.#tree.count : this.#tree.rankOf(BY_NAME + bound);
   }

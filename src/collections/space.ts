@@ -55,6 +55,11 @@ export class Space extends AtomicDatabase {
     this.touch();
   }
 
+  /** A space whose keys have all expired has ended, although no round may have said so. Its successor must not get its expiry. */
+  endIfAllExpired(): void {
+    if (this.expiresAtMs !== 0 && this.keys.areAllExpired(this.nowMs)) this.clear();
+  }
+
   override clear(): void {
     super.clear();
     this.expire(0);

@@ -132,6 +132,15 @@ test('a space keeps its expiry through writes, loses it with a drop, and ends wi
   t.deepEqual(await stage.write('s', 'memdb.expire pxat 5', 'dbsize'), [1, 0]);
 });
 
+test('a space that is written just after its last key has expired does not inherit the expiry of the old one', async (t) => {
+  const stage = new SpaceStage({ nodes: 1 });
+  // No round of the node's own comes first.
+  stage.store().census.expiringCollections.due = function* () {};
+  await stage.write('s', 'set otp 1 px 100', 'memdb.expire px 60000');
+  await stage.pass(200);
+  t.deepEqual(await stage.write('s', 'set plan pro', 'memdb.size'), ['OK', [1, 7, 0]]);
+});
+
 test('an idle space loses its expired keys and fields, and vanishes with the last', async (t) => {
   const stage = new SpaceStage();
   await stage.write('s', 'set a 1 px 100', 'hset h f v', 'hpexpire h 6000 fields 1 f');
@@ -284,6 +293,7 @@ test('an application has all names in its spaces, but no other space, and stays 
     result = await stage.write(own, ['set', `k${at}`, 'x'.repeat(2000)]);
   t.regex(`${result}`, /^memory-full: .*application/);
   t.deepEqual(await stage.write(own, 'del k0'), [1]);
+  t.deepEqual(await stage.write(own, 'memdb.drop'), [1]);
 });
 
 test('a script in a space needs the right to its channel, and changes nothing without it', async (t) => {
