@@ -37,6 +37,7 @@ import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
 import { SILENCE_MUTANTS } from './mutants-silences.js';
+import { SPACE_MUTANTS } from './mutants-spaces.js';
 import { STAGED_MUTANTS } from './mutants-staged.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { TURN_MUTANTS } from './mutants-turns.js';
@@ -117,6 +118,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DATABASE_MUTANTS,
   ...PROMOTION_MUTANTS,
   ...RANGE_MUTANTS,
+  ...SPACE_MUTANTS,
   ...STAGED_MUTANTS,
   ...DEFAULT_MUTANTS,
 ];

@@ -62,7 +62,7 @@ export function childrenOf(body: string): string[] {
 }
 
 /** The current root of each key in the log that has one. */
-function rootsOf(store: Store): (readonly [key: string, root: string])[] {
+export function rootsOf(store: Store): (readonly [key: string, root: string])[] {
   const keys = new Set<string>();
   for (const cursor = store.logCursor(0); cursor.next(); ) {
     const { kind, segment, keyStart, keyLength } = cursor;

@@ -23,6 +23,8 @@ const HIGHER_WEIGHTS: Readonly<Record<string, number>> = {
   locks: 8,
   transactions: 6,
   checkouts: 6,
+  spaces: 10,
+  'space-recovery': 3,
   'atomic-reads': 6,
   'atomic-limits': 4,
   'tiny-databases': 6,

@@ -46,6 +46,7 @@ import { simulateSilences } from '../scenarios/silences.js';
 import { simulateSlowHolders } from '../scenarios/slow-holders.js';
 import { simulateSlowPages } from '../scenarios/slow-pages.js';
 import { simulateSmallestSettings } from '../scenarios/smallest-settings.js';
+import { simulateSpaceRecovery } from '../scenarios/space-recovery.js';
 import { simulateSpreading } from '../scenarios/spreading.js';
 import { simulateStarts } from '../scenarios/starts.js';
 import { simulateStorageSettings } from '../scenarios/storage-settings.js';
@@ -98,6 +99,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['full-disks', simulateFullDisks],
   ['full-memory', simulateFullMemory],
   ['recipes', simulateRecipes],
+  ['space-recovery', simulateSpaceRecovery],
   ['kept-indexes', simulateKeptIndexes],
   ['rights', simulateRights],
   ['ranges', simulateRanges],

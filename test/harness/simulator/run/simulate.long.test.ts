@@ -29,6 +29,8 @@ for (const workload of [
   'kept-indexes',
   'transactions-inside',
   'checkouts-inside',
+  'spaces-moves-inside',
+  'space-recovery',
   'copies',
   'erasures',
   'locks-outside',

@@ -1,7 +1,8 @@
-import { type Client, MemDbError } from '@memdb/client';
+import { type Client, type Keyspace, MemDbError } from '@memdb/client';
 import { Namespace, partitionOfHash, type WireTopology } from '@memdb/protocol';
 import type { Loss } from '../../../../../src/cluster/reconfiguration/promotion.js';
 import { nameHash } from '../../../../../src/model/record.js';
+import { SeenVersions } from '../../checks/check-spaces.js';
 import { checkLinearizable, type Operation } from '../../checks/linearizability.js';
 import { type RegisterInput, type RegisterOutput, registerModel } from '../../checks/register-model.js';
 import type { SimCluster } from '../../world/sim-cluster.js';
@@ -13,6 +14,7 @@ import { Shop } from './shop.js';
 
 const REGISTERS = ['x', 'y', 'z'];
 const ATOMIC = 16;
+const SPACE = 'space';
 const PAUSE_MS = 250;
 const QUOTA = 300n;
 
@@ -43,6 +45,9 @@ export class PromotedLoad {
   readonly #newTokens: number[] = [];
   /** The steps of the atomic database that were committed after the promotion. */
   readonly #steps: number[] = [];
+  /** The same for a space, and the versions that both sides have seen in it. */
+  readonly #spaceSteps: number[] = [];
+  readonly #versions: SeenVersions = new SeenVersions();
   /** What the quota had left after each add that it admitted after the promotion. */
   readonly #remainders: bigint[] = [];
   readonly #shop: Shop;
@@ -77,7 +82,13 @@ export class PromotedLoad {
     this.#loops.push(
       repeat(() => this.#write(db, isOfOldSide)),
       repeat((isLate) => this.#compareAndSet(db, isLate)),
-      repeat((isLate) => this.#step(db, isLate)),
+      repeat((isLate) => this.#step(db.database(ATOMIC), isLate ? this.#steps : [])),
+      repeat(async (isLate) => {
+        await this.#step(db.space(SPACE), isLate ? this.#spaceSteps : []);
+        const { value, stamp } = await db.space(SPACE).getVersion('writer');
+        const flaw = this.#versions.see(SPACE, stamp.counter, value);
+        if (flaw !== undefined) this.#fail(`in a space, ${flaw}`);
+      }),
       repeat(async (isLate) => {
         const order = await this.#shop.serve(db.database(ATOMIC));
         if (order !== undefined && isLate) this.#orders.push(order);
@@ -125,7 +136,7 @@ export class PromotedLoad {
 
   /** Whether every kind of call has succeeded since the promotion. */
   get hasResumed(): boolean {
-    const lists = [this.#newTokens, this.#steps, this.#orders, this.#votes];
+    const lists = [this.#newTokens, this.#steps, this.#spaceSteps, this.#orders, this.#votes];
     return lists.every(({ length }) => length > 0) && this.#calls.some(({ isLate, output }) => isLate && output);
   }
 
@@ -178,15 +189,16 @@ export class PromotedLoad {
       };
   }
 
-  /** Every state that is proposed for the database has the keys `step1` to `stepN`, and N in `last`. */
-  async #step(db: Client, isLate: boolean): Promise<void> {
-    const step = await db.database(ATOMIC).transaction(async (tx) => {
+  /** Every state that is proposed for these keys has the keys `step1` to `stepN`, and N in `last`. */
+  async #step(keys: Keyspace, steps: number[]): Promise<void> {
+    const step = await keys.transaction(async (tx) => {
       const next = Number((await tx.get('last')) ?? 0) + 1;
       tx.set('last', `${next}`);
+      tx.set('writer', `v${++this.#values}`);
       tx.set(`step${next}`, 'x'.repeat(600));
       return next;
     });
-    if (isLate) this.#steps.push(step);
+    steps.push(step);
   }
 
   /** Reads all writes so far, before anti-entropy can hide a gap. Faults may make reads fail. */
@@ -201,7 +213,8 @@ export class PromotedLoad {
   async check(db: Client, base: WireTopology, loss: Loss): Promise<void> {
     await Promise.all(this.#writes.map((write) => this.#checkWrite(db, write, base, loss)));
     await this.#checkRange(db);
-    await this.#checkDatabase(db);
+    await this.#checkSteps(db.database(ATOMIC), this.#steps);
+    await this.#checkSteps(db.space(SPACE), this.#spaceSteps);
     await this.#shop.requireOrders(db.database(ATOMIC), this.#orders);
     const votes = Number(await db.get('votes'));
     if (new Set(this.#votes).size < this.#votes.length || Math.max(...this.#votes) > votes)
@@ -237,15 +250,14 @@ export class PromotedLoad {
     if (`${listed}` !== `${present}`) this.#fail(`a range has ${listed}, and reads find ${present}`);
   }
 
-  async #checkDatabase(db: Client): Promise<void> {
-    const database = db.database(ATOMIC);
+  async #checkSteps(database: Keyspace, steps: readonly number[]): Promise<void> {
     const last = Number(await database.get('last'));
     const keys = new Set<string>();
     for await (const key of database.keys({ prefix: 'step' })) keys.add(key);
     if (keys.size !== last || !keys.has(`step${last}`))
       this.#fail(`nobody has proposed a database with ${keys.size} of ${last} steps`);
-    if (new Set(this.#steps).size < this.#steps.length || Math.max(...this.#steps) > last)
-      this.#fail(`a transaction after the promotion is lost: ${this.#steps}, and the last step is ${last}`);
+    if (new Set(steps).size < steps.length || Math.max(...steps) > last)
+      this.#fail(`a transaction after the promotion is lost: ${steps}, and the last step is ${last}`);
   }
 
   /** The history begins with any value that was seen. An earlier `cas` may take effect late, but only from its expected value. */

@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import type { Node } from '../../../../../src/node/node.js';
 import { findApplication } from '../../../../../src/provisioning/application-registry.js';
 import { Applications, type WithUrls } from '../../../../../src/provisioning/applications.js';
+import { hasSpaces } from '../../checks/check-spaces.js';
 import type { WorkloadContext } from '../../run/workload.js';
 import type { SimPorts } from '../../world/sim-world.js';
 import { Incidents } from '../collections/incidents.js';
@@ -11,6 +12,8 @@ const SETTINGS = { memory: 64 * 1024, databases: 2 };
 const REMOVAL_MS = 300_000;
 const VALUE = 'v'.repeat(40);
 const KEYS = 30;
+/** The keys with the numbers from here on lie in spaces. */
+const FIRST_IN_SPACE = 25;
 
 /** `Tenants` judges these keys itself. */
 export function isTenantKey(key: string): boolean {
@@ -79,6 +82,7 @@ export class Tenants extends Incidents {
 
   #write(db: Client, number: number, isWeak: boolean): Promise<unknown> {
     const [key, consistency] = [`k${number}`, number % 2 === 0 ? 'serial' : isWeak ? 'one' : 'quorum'] as const;
+    if (number >= FIRST_IN_SPACE) return db.space(key).set(key, VALUE);
     if (number % 3 === 0) return db.counter(key).add(1n, { consistency });
     return number % 3 === 1
       ? db.set(key, `${VALUE}${this.#values++}`, { consistency })
@@ -88,12 +92,11 @@ export class Tenants extends Incidents {
   async #numbersIn(db: Client): Promise<number[]> {
     const found: number[] = [];
     const options = { timeoutMs: 20_000 };
-    for (let number = 0; number < KEYS; number++) {
+    for (let number = 0; number < (hasSpaces(this.context.cluster) ? KEYS : FIRST_IN_SPACE); number++) {
       const key = `k${number}`;
+      const store = number >= FIRST_IN_SPACE ? db.space(key) : number % 3 === 1 ? db : db.atomic(number % 2);
       const value =
-        number % 3 === 0
-          ? db.counter(key).get(options)
-          : (number % 3 === 1 ? db : db.atomic(number % 2)).get(key, options);
+        number < FIRST_IN_SPACE && number % 3 === 0 ? db.counter(key).get(options) : store.get(key, options);
       if (await value) found.push(number);
     }
     return found;

@@ -7,6 +7,7 @@ import { FollowedStreams } from '../atomic/followed-streams.js';
 import { LongStrings } from '../atomic/long-strings.js';
 import { MovedJobs } from '../atomic/moved-jobs.js';
 import { Transfers } from '../atomic/transfers.js';
+import { SomeSpaces } from '../client/library-spaces.js';
 import { BlockedPops } from './blocked-pops.js';
 import { CollectionActor } from './collection-actor.js';
 import { CommandDrawer, isRead, READ_ALL, shapeOf } from './draw-commands.js';
@@ -19,9 +20,9 @@ import { AttemptsRoute, LibraryRoute, RedisRoute } from './routes.js';
 export interface CollectionMix {
   /** Programs that send commands to collections. */
   readonly clients: number;
-  /** Some of them use the Redis endpoint, and there are blocking pops, renames and messages. */
+  /** Some of them use the Redis endpoint, and there are blocking pops, renames, messages and spaces. */
   readonly hasRedis: boolean;
-  /** The incidents happen in atomic databases instead: transfers, moved jobs, streams, expiring keys and long strings. */
+  /** The incidents happen in atomic databases instead: transfers, moved jobs, streams, expiring keys and long strings. Spaces stay. */
   readonly isAtomic?: boolean;
   /** The only incidents. */
   readonly only?: new (
@@ -56,8 +57,8 @@ export class CollectionLoad {
     });
     this.#reader = programs[0];
     const kinds = isAtomic
-      ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys, LongStrings]
-      : [BlockedPops, Renames, RivalRenames, Messages];
+      ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys, LongStrings, SomeSpaces]
+      : [BlockedPops, Renames, RivalRenames, Messages, SomeSpaces];
     this.#incidents = hasRedis ? (only ? [only] : kinds).map((Kind) => new Kind(context)) : [];
     this.actors = [...programs, ...this.#incidents];
   }
