@@ -579,7 +579,7 @@ test('export prints all readable entries, and names the counters that it cannot 
     return 7n;
   };
   const client = {
-    keysBytes: () => keysOf(['k']),
+    keysPage: async () => ({ keys: [Buffer.from('k')] }),
     getVersion: async () => ({ bytes: Buffer.from('v') }),
     countersBytes: () => keysOf(['over', 'under']),
     counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }] }),

@@ -72,8 +72,8 @@ test('an unsupported method gets 405 with the documented methods in Allow', asyn
     );
     t.is(response.status, 405, path);
     const allowed = (response.headers.get('Allow') ?? '').split(', ');
-    // A name may end in /add or /try-add, so this path also allows the methods of values.
-    if (path.endsWith('/kv/1/add') || path.startsWith('/v1/counters/1/')) t.true(allowed.includes('POST'));
+    // A name may end in /add, /try-add or /expire, so this path also allows the methods of values.
+    if (/^\/v1\/(kv|counters|spaces)\/1\//.test(path)) t.true(allowed.includes('POST'));
     else t.deepEqual(allowed, methods.sort(), path);
     t.is(response.headers.get('Content-Type'), 'application/problem+json');
     t.is(((await response.json()) as { code: string }).code, 'method-not-allowed');

@@ -7,7 +7,7 @@ import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { counterAddSchema, parseExpiry, readQuery, tryAddResultSchema, tryAddSchema } from './data-schemas.js';
+import { counterAddSchema, parseExpiry, counterQuery, tryAddResultSchema, tryAddSchema } from './data-schemas.js';
 import { noContent } from './values.js';
 import { rejectConditionalHeaders } from './versions.js';
 
@@ -21,7 +21,7 @@ const getRoute = route({
   path: PATH,
   operationId: 'getCounterValue',
   summary: 'The value of a counter; 0 if it does not exist',
-  request: { params: keyParameter, query: readQuery },
+  request: { params: keyParameter, query: counterQuery },
   responses: { 200: sumResponse('the value in digits'), ...failures },
 });
 
@@ -30,7 +30,7 @@ const deleteRoute = route({
   path: PATH,
   operationId: 'deleteCounter',
   summary: 'Removes all adds of a counter',
-  request: { params: keyParameter, query: readQuery },
+  request: { params: keyParameter, query: counterQuery },
   responses: { 204: emptyResponse, ...failures },
 });
 

@@ -58,6 +58,7 @@ export const spaceQuery = strictObjectSchema({
 
 export const readQuery = strictObjectSchema({ ...spaceQuery.shape, consistency });
 export const writeQuery = strictObjectSchema({ ...spaceQuery.shape, consistency, ...expiry });
+export const counterQuery = strictObjectSchema({ ...keyQuery.shape, consistency });
 export const expirySchema = strictObjectSchema(expiry);
 
 export const readHeaders = z.object({
