@@ -94,6 +94,8 @@ export const SESSION_LEASE_MS = 500;
 export const SESSION_READ_TIMEOUT_MS = 1000;
 /** After such a read has found no quorum, requests for data do not wait for the next one within this time. */
 export const SESSION_OUTAGE_GRACE_MS = 5000;
+/** The session of an application is admitted by a poll of at most this age. A successor gets its databases only much later. */
+export const SECRETS_AGE_MS_MAX = 2000;
 /** Logouts that one access key may have in a burst; it gets one more each `LOGOUT_REFILL_MS`. Each leaves 200 bytes in the cluster. */
 export const LOGOUTS_MAX = 1000;
 export const LOGOUT_REFILL_MS = 1000;

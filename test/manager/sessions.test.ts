@@ -43,8 +43,9 @@ function staged() {
     { role: 'client', keys, configured: undefined },
   ]);
   const manager = (onEnded = () => {}) => new Sessions({ tokens, db: async () => db, world, onEnded });
+  let logins = 0;
   const logIn = (role: 'admin' | 'client' = 'admin') => {
-    const token = tokens.issue(role, 'ops', 3_600_000);
+    const token = tokens.issue(role, 'ops', 3_600_000, `${++logins}`);
     return { token, session: tokens.verify(token, 0) as Session };
   };
   return { cluster, manager, logIn };
@@ -150,8 +151,9 @@ test('an access key cannot fill the cluster with logouts', async (t) => {
   const app = managerApp({});
   const { tokens, world } = app.context;
   Object.assign(world, { after: (_ms: number, callback: () => void) => callback() });
+  let logins = 0;
   const logOut = async (role: 'admin' | 'client', id: string): Promise<number> => {
-    const headers = { Authorization: `Bearer ${tokens.issue(role, id, world.wallMs() + 60_000)}` };
+    const headers = { Authorization: `Bearer ${tokens.issue(role, id, world.wallMs() + 60_000, `${++logins}`)}` };
     return (await app.call('POST', '/logout', undefined, headers)).status;
   };
   for (let count = 0; count < LOGOUTS_MAX; count++) await logOut('client', 'app');

@@ -29,7 +29,7 @@ test('login accepts an admin key as SECRET, ID:SECRET or URL, and refuses a wron
 });
 
 test('a token is valid at any manager that has the issuing access key, until it expires or that key is replaced', (t) => {
-  const token = tokensOf(keys).issue('admin', 'spare', 5000);
+  const token = tokensOf(keys).issue('admin', 'spare', 5000, 'a1');
   t.like(tokensOf(keys).verify(token, 4999), { role: 'admin', name: 'spare', expiresAtMs: 5000 });
   const tokens = tokensOf(keys);
   t.is(tokens.verify(token, 4999)?.name, 'spare');
@@ -42,7 +42,7 @@ test('a token is valid at any manager that has the issuing access key, until it 
 
 test('a token with any altered character is refused, as is random text', (t) => {
   const tokens = tokensOf(keys);
-  const token = tokens.issue('admin', 'ops', 5000);
+  const token = tokens.issue('admin', 'ops', 5000, 'a1');
   for (let at = 0; at < token.length; at++) {
     const other = token[at] === 'A' ? 'B' : 'A';
     const forged = token.slice(0, at) + other + token.slice(at + 1);

@@ -10,7 +10,7 @@ import type { ApiEnvironment } from './environment.js';
 /** Checks the bearer token and that the manager is not stopping, and records the sender for the audit log. */
 export async function authenticate(
   request: Context<ApiEnvironment>,
-  context: Pick<ManagerContext, 'sessions' | 'watcher' | 'stopping'>,
+  context: Pick<ManagerContext, 'tokens' | 'sessions' | 'watcher' | 'world' | 'stopping'>,
   roles?: readonly TokenRole[],
 ): Promise<void> {
   const principal = await principalOf(request.req.header('Authorization'), context, roles);

@@ -1,4 +1,4 @@
-import { createHash, createHmac, randomInt, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { ClientKey, ManagerAccess } from '../options.js';
 
 /** The role of a bearer token: `admin` opens all routes, `client` the data routes, `viewer` the state of the cluster. */
@@ -92,11 +92,12 @@ export class Tokens {
     );
   }
 
-  issue(role: LoginRole, keyId: string, expiresAtMs: number): string {
+  /** `nonce` is random, in hexadecimal digits. */
+  issue(role: LoginRole, keyId: string, expiresAtMs: number, nonce: string): string {
     const signer = this.#signers.get(signerName(role, keyId));
     if (signer === undefined) throw new Error(`there is no ${role} key ${keyId}`);
     // Random decimals keep two logins of one millisecond apart. Managers of 0.8.0 would refuse a further claim.
-    const expiry = `${Math.floor(expiresAtMs)}.0${randomInt(2 ** 47)}`;
+    const expiry = `${Math.floor(expiresAtMs)}.0${BigInt(`0x${nonce}`)}`;
     const body = Buffer.from(`[${JSON.stringify(keyId)},${expiry},"${role}"]`).toString('base64url');
     return `${TOKEN_PREFIX}.${body}.${sign(signer, body)}`;
   }

@@ -38,7 +38,10 @@ export interface WatcherOptions {
 /** Polls the status and metrics of every node once a second, and logs the changes as events. */
 export class Watcher {
   readonly rates: Rates = new Rates();
+  /** When the last poll began that a node has answered, in monotonic milliseconds. */
+  answeredPollAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #options: WatcherOptions;
+  readonly #waitingForPoll: (() => void)[] = [];
   #nodes: ReadonlyMap<number, NodeView> = new Map();
   #topology: ClusterTopology | undefined;
   #clusterId: string | undefined;
@@ -97,6 +100,11 @@ export class Watcher {
     await this.poll();
   }
 
+  /** Resolves when the next poll ends. It starts none. */
+  nextPoll(): Promise<void> {
+    return new Promise((resolve) => this.#waitingForPoll.push(resolve));
+  }
+
   async #pollLoop(): Promise<void> {
     const { world } = this.#options;
     const startedMs = world.monotonicMs();
@@ -109,6 +117,7 @@ export class Watcher {
   async #pollOnce(): Promise<void> {
     const { link, world, onPoll } = this.#options;
     const { client } = link;
+    const beganMs = world.monotonicMs();
     if (client !== undefined) {
       await this.#refreshTopology(client);
       const numbers = this.#topology?.nodes.map(({ number }) => number) ?? [];
@@ -119,6 +128,7 @@ export class Watcher {
       this.#updateNodeViews(answers);
       const metrics = new Map<number, NodeMetrics>();
       for (const [number, answer] of answers) if (answer.kind === 'answered') metrics.set(number, answer.metrics);
+      if (metrics.size > 0) this.answeredPollAtMs = beganMs;
       const memory = this.nodes.map(({ number, status }) => {
         return [
           number,
@@ -131,6 +141,7 @@ export class Watcher {
       this.#updateNodeViews(new Map(this.nodes.map(({ number }) => [number, { kind: 'silent', reason }])));
     }
     onPoll();
+    for (const resolve of this.#waitingForPoll.splice(0)) resolve();
   }
 
   async #refreshTopology(client: Client): Promise<void> {

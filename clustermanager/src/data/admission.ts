@@ -1,8 +1,9 @@
 import { bearerToken, claimsApplication, type Principal, type TokenRole } from '../auth/tokens.js';
 import type { ManagerContext } from '../context.js';
+import { SECRETS_AGE_MS_MAX } from '../limits.js';
 import { ApiError } from '../requests/problem.js';
 
-type Admitting = Pick<ManagerContext, 'sessions' | 'watcher'>;
+type Admitting = Pick<ManagerContext, 'tokens' | 'sessions' | 'watcher' | 'world'>;
 
 /**
  * Authenticates a request and returns its sender. Rejects unless its bearer token has one of `roles`, if those are given. Cookies
@@ -14,16 +15,29 @@ export async function principalOf(
   roles?: readonly TokenRole[],
 ): Promise<Principal> {
   const token = bearerToken(authorization);
+  await awaitSecrets(token, context);
   const principal = await context.sessions.admit(token);
-  if (principal === undefined) throw invalidTokenError(token, context);
+  if (principal === undefined) throw invalidTokenError();
   if (roles?.includes(principal.role) === false) throw notPermittedError(principal);
   return principal;
 }
 
-export function invalidTokenError(token: string | undefined, { watcher }: Admitting): ApiError {
-  // The secrets of applications derive from what the nodes report.
-  if (claimsApplication(token) && watcher.nodes.every(({ status }) => status === undefined))
-    return new ApiError(503, 'unavailable', 'This manager has not reached any node yet; try again.');
+/**
+ * The secrets of applications derive from the polls of the nodes, and in the admin API no node checks them. So the session of
+ * an application needs a recent poll, and one whose secret is unknown a new one. Rejects with a 503 if no node answers.
+ */
+export async function awaitSecrets(token: string | undefined, { tokens, watcher, world }: Admitting): Promise<void> {
+  const known = tokens.verify(token, world.wallMs());
+  if (known === undefined ? !claimsApplication(token) : known.application === undefined) return;
+  const sinceMs = world.monotonicMs() - (known === undefined ? 0 : SECRETS_AGE_MS_MAX);
+  // The first of these polls may have begun too early.
+  for (let polls = 0; watcher.answeredPollAtMs < sinceMs; polls++) {
+    if (polls === 2) throw new ApiError(503, 'unavailable', 'No node answers this manager; try again.');
+    await watcher.nextPoll();
+  }
+}
+
+export function invalidTokenError(): ApiError {
   return new ApiError(401, 'not-authenticated', 'Send Authorization: Bearer TOKEN; POST /api/v1/login gives one.');
 }
 

@@ -1,5 +1,6 @@
 import type { OperationOptions } from '@memdb/client';
 import { dataLink, type ManagerContext } from '../../context.js';
+import { getWritingClient } from '../../data/data-context.js';
 import {
   addedSchema,
   amountSchema,
@@ -54,9 +55,8 @@ export function registerCounters(api: Api, context: ManagerContext): void {
     const { amount: text, consistency = 'quorum' } = request.req.valid('json');
     const amount = BigInt(text);
     const act = async (options: OperationOptions): Promise<object> => {
-      const value = await dataLink(context)
-        .open.counter(place.name)
-        .add(amount, { ...options, consistency });
+      const client = await getWritingClient(context, request.get('principal'), 0);
+      const value = await client.counter(place.name).add(amount, { ...options, consistency });
       return { name, added: `${amount}`, value: value?.toString() };
     };
     const fields = auditPlace(place);

@@ -5,6 +5,7 @@ import { compareAndSetAtomicKey, explainAtomicKey, setAtomicKey } from '../../cl
 import { explainKey } from '../../cluster/explain.js';
 import { showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
+import { getWritingClient } from '../../data/data-context.js';
 import { VALUE_BYTES_MAX } from '../../limits.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { keyInDatabaseQuery } from '../../requests/key-browser-schemas.js';
@@ -77,7 +78,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const value = valueBytes(request.req.valid('json'));
     const expiry = request.req.valid('json');
     const act = async (): Promise<object> => {
-      const client = dataLink(context).open;
+      const client = await getWritingClient(context, request.get('principal'), place.database);
       const key = storedKeyOf(place);
       if (isAtomic(place)) await setAtomicKey(client, place, value, expiry);
       else await client.set(key, value, { ...(await resolveLifetime(context, key, expiry)) });
@@ -98,7 +99,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const { expected, next, ...expiry } = request.req.valid('json');
     const wanted = { expected: nullableValueBytes(expected), next: nullableValueBytes(next) };
     const act = async (): Promise<object> => {
-      const client = dataLink(context).open;
+      const client = await getWritingClient(context, request.get('principal'), place.database);
       const key = storedKeyOf(place);
       const { applied, actualBytes, stamp } = isAtomic(place)
         ? await compareAndSetAtomicKey(client, place, wanted, expiry)

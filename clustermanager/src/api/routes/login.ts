@@ -92,7 +92,8 @@ export function registerLogin(api: Api, { options, world, tokens, audit, watcher
     const expiresAtMs = world.wallMs() + sessionMs;
     audit.noteSession({ name, address }, 'login');
     const application = role === 'application' ? key.application : undefined;
-    return context.json({ token: tokens.issue(role, name, expiresAtMs), expiresAtMs, name, role, application }, 200);
+    const token = tokens.issue(role, name, expiresAtMs, world.nonce());
+    return context.json({ token, expiresAtMs, name, role, application }, 200);
   });
 }
 

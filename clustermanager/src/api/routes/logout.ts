@@ -3,7 +3,7 @@ import { RateLimit } from '../../auth/rate-limit.js';
 import { isSession } from '../../auth/sessions.js';
 import { bearerToken } from '../../auth/tokens.js';
 import type { ManagerContext } from '../../context.js';
-import { invalidTokenError } from '../../data/admission.js';
+import { awaitSecrets, invalidTokenError } from '../../data/admission.js';
 import { LOGIN_ADDRESSES_MAX, LOGOUT_REFILL_MS, LOGOUTS_MAX } from '../../limits.js';
 import { senderOf } from '../../requests/idempotency.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
@@ -27,8 +27,9 @@ export function registerLogout(api: Api, context: ManagerContext): void {
   const limit = new RateLimit({ burst: LOGOUTS_MAX, refillMs: LOGOUT_REFILL_MS, sourcesMax: LOGIN_ADDRESSES_MAX });
   api.openapi(logoutRoute, async (request) => {
     const token = bearerToken(request.req.header('Authorization'));
+    if (tokens.verify(token, world.wallMs()) === undefined) await awaitSecrets(token, context);
     const principal = tokens.verify(token, world.wallMs());
-    if (principal === undefined) throw invalidTokenError(token, context);
+    if (principal === undefined) throw invalidTokenError();
     if (!isSession(principal))
       throw badRequest('A fixed token cannot log out. To end it, change its file at every manager.');
     if (sessions.current(token) !== undefined) {
