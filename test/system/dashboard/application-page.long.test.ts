@@ -300,7 +300,9 @@ async function listsUnsorted({ t, stage: { api }, db }: Scene, page: Page): Prom
     10,
   );
   // Only a full node has no room for the index.
-  await page.route('**/api/v1/applications/shop2/tree?*', (route) => route.fulfill({ status: 507, json: {} }));
+  await page.route('**/api/v1/applications/shop2/tree?*', (route) =>
+    route.fulfill({ status: 507, json: { code: 'memory-full', detail: 'No room.' } }),
+  );
   await press(page, 'Sort them');
   await page.getByText('There is no room for an index').waitFor();
   await treeName(page, 'big:0').waitFor();

@@ -123,7 +123,8 @@ test.serial(
     };
 
     await page.getByLabel('Admin key').waitFor();
-    t.deepEqual(await tabTo('Admin key'), ['Admin key']);
+    const keyField = "Admin key, or your application's URL";
+    t.deepEqual(await tabTo(keyField), [keyField]);
     await page.keyboard.type(adminUrl);
     t.deepEqual(await tabTo('Log in'), ['Log in']);
     await page.keyboard.press('Enter');
