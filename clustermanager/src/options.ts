@@ -144,3 +144,6 @@ export interface ManagerOptions extends ManagerAccess {
   readonly nodeTls: { readonly caFile: string | undefined } | undefined;
   readonly telemetry: ManagerTelemetry;
 }
+
+/** The name of whoever sends a static token. */
+export const FIXED_TOKEN_NAME = 'configured-token';

@@ -1,7 +1,6 @@
 import { type ElementsTypeName, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { type Element, idText, type StreamState } from '../rdb/values.js';
 import type { KeyAddress } from './key-address.js';
-import type { SpacePart } from './space-part.js';
 
 /** The types that a key with elements can have. An atomic database travels as its keys. */
 export type PartType = ElementsTypeName;
@@ -43,18 +42,6 @@ export const PART_BYTES: number = 512 * 1024;
 
 export function bytesOfElement(element: Element): number {
   return element.reduce((sum, word) => sum + word.length, 0);
-}
-
-/** A part of what one key holds. */
-export type Part = CollectionPart | SpacePart;
-
-export function typeOfPart(part: Part): PartType | 'space' {
-  return part.kind === 'space' ? 'space' : part.type;
-}
-
-export function follows(part: Part, before: Part): boolean {
-  const isSameKey = part.database === before.database && Buffer.compare(part.key, before.key) === 0;
-  return isSameKey && part.number === before.number + 1 && typeOfPart(part) === typeOfPart(before);
 }
 
 /** The id of a stream's entry, from its 128 bits. */

@@ -7,11 +7,10 @@ import {
   parseExpiresAtMs,
 } from '@memdb/protocol';
 import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
-import { bytesOfElement, type CollectionPart, typeOfPart } from './collection-part.js';
+import { bytesOfElement, type CollectionPart, type PartType } from './collection-part.js';
 import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
 import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber, placeOf } from './key-address.js';
 import { libraryName } from './libraries.js';
-import type { SpacePart } from './space-part.js';
 
 export interface StringEntry extends KeyAddress {
   readonly kind: 'key';
@@ -24,6 +23,36 @@ export interface StringEntry extends KeyAddress {
 
 /** A key with a string, or a part of a key with a collection. */
 export type KeyEntry = StringEntry | CollectionPart;
+
+/** What all parts of a space have in common. Its `key` is the name of the space. */
+export interface SpaceHead extends KeyAddress {
+  /** Expiry time in Unix milliseconds; undefined for a space that does not expire. */
+  readonly expiresAtMs: number | undefined;
+  /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
+  readonly isRelative?: true;
+}
+
+/** Some keys of a space, at least one. A space travels as consecutive parts, as a collection does. */
+export interface SpacePart extends SpaceHead {
+  readonly kind: 'space';
+  /** The parts of a collection follow each other, also from one part of the space into the next. Each has its expiry. */
+  readonly entries: readonly KeyEntry[];
+  /** Counted from 1. */
+  readonly number: number;
+  readonly hasMore: boolean;
+}
+
+/** A part of what one key holds. */
+export type Part = CollectionPart | SpacePart;
+
+export function typeOfPart(part: Part): PartType | 'space' {
+  return part.kind === 'space' ? 'space' : part.type;
+}
+
+export function follows(part: Part, before: Part): boolean {
+  const isSameKey = part.database === before.database && Buffer.compare(part.key, before.key) === 0;
+  return isSameKey && part.number === before.number + 1 && typeOfPart(part) === typeOfPart(before);
+}
 
 /** What a key of a store can hold: also a part of a space. */
 export type StoreEntry = KeyEntry | SpacePart;

@@ -9,9 +9,9 @@ import {
   type PartType,
   streamIdOfNumber,
 } from './collection-part.js';
+import type { SpacePart } from './entry.js';
 import { readStreamState } from './read-groups.js';
 import { listOf, textOf } from './replies.js';
-import type { SpacePart } from './space-part.js';
 import { CollectionError, KeyChangedError, type KeyCommand } from './target/key-commands.js';
 
 /** Reads a collection of any size from MemDB or Redis, with one command after the other. */

@@ -10,9 +10,9 @@ import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from 
 import { elementsOfTree } from '../redis/commands/collections/plain-values.js';
 import { streamStateOf } from '../redis/commands/streams/groups/stream-state.js';
 import { type CollectionHead, type CollectionPart, isPartType, partsOf } from './collection-part.js';
-import type { KeyEntry } from './entry.js';
+import type { KeyEntry, SpacePart } from './entry.js';
 import type { KeyAddress } from './key-address.js';
-import { partsOfSpace, type SpacePart } from './space-part.js';
+import { partsOfSpace } from './space-part.js';
 
 /** Whether `source` has every page that a root reaches. */
 export function hasAllPages(root: Uint8Array, source: PageSource): boolean {

@@ -1,24 +1,5 @@
 import { PART_BYTES, PART_ELEMENTS } from './collection-part.js';
-import { bytesOfEntry, type KeyEntry } from './entry.js';
-import type { KeyAddress } from './key-address.js';
-
-/** What all parts of a space have in common. Its `key` is the name of the space. */
-export interface SpaceHead extends KeyAddress {
-  /** Expiry time in Unix milliseconds; undefined for a space that does not expire. */
-  readonly expiresAtMs: number | undefined;
-  /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
-  readonly isRelative?: true;
-}
-
-/** Some keys of a space, at least one. A space travels as consecutive parts, as a collection does. */
-export interface SpacePart extends SpaceHead {
-  readonly kind: 'space';
-  /** The parts of a collection follow each other, also from one part of the space into the next. Each has its expiry. */
-  readonly entries: readonly KeyEntry[];
-  /** Counted from 1. */
-  readonly number: number;
-  readonly hasMore: boolean;
-}
+import { bytesOfEntry, type KeyEntry, type SpaceHead, type SpacePart } from './entry.js';
 
 /** Collects the keys of one space into parts. */
 export class SpaceBuilder {

@@ -7,7 +7,7 @@ const shown = (reply: RespValue): unknown =>
   reply instanceof Uint8Array ? byteText(reply) : Array.isArray(reply) ? reply.map(shown) : reply;
 
 /** Runs commands in the space with this stored key. */
-export async function inSpace(db: Client, space: string, ...commands: (string | number)[][]): Promise<unknown[]> {
+async function inSpace(db: Client, space: string, ...commands: (string | number)[][]): Promise<unknown[]> {
   return (await sendCommands(db, space, commands, true, { space: true })).map(shown);
 }
 

@@ -145,7 +145,13 @@ test('data routes accept common request variants, and refuse malformed ones with
   t.is((await app.ask('PUT', '/v1/kv/_w?encoding=base64url', 'x')).status, 204);
   for (const [method, path, body, headers, expected] of [
     ['PUT', '/v1/kv/k?ttl=30', 'x', {}, /ttl: .*its unit, such as 500ms, 30s/],
-    ['PUT', '/v1/kv/k?tll=30s', 'x', {}, /it takes encoding, space, consistency, ttl, expiresAt; there is no \\"tll\\"/],
+    [
+      'PUT',
+      '/v1/kv/k?tll=30s',
+      'x',
+      {},
+      /it takes encoding, space, consistency, ttl, expiresAt; there is no \\"tll\\"/,
+    ],
     ['PUT', '/v1/kv/%FF', 'x', {}, /encoding=base64url/],
     ['PUT', '/v1/kv/k', 'x', { 'If-Match': 'nonsense' }, /one ETag/],
     ['PUT', '/v1/kv/k?consistency=one', 'x', { 'If-Match': '*' }, /at consistency serial/],

@@ -1,5 +1,6 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { ClientKey, ManagerAccess } from '../options.js';
+import { FIXED_TOKEN_NAME } from '../options.js';
 
 /** The role of a bearer token: `admin` opens all routes, `client` the data routes, `viewer` the state of the cluster. */
 export type TokenRole = 'admin' | 'client' | 'viewer';
@@ -46,8 +47,6 @@ export function tokenSourcesOf({
   ];
 }
 
-/** The name of whoever sends a static token. */
-export const FIXED_TOKEN_NAME = 'configured-token';
 const LOGIN_ROLES: readonly LoginRole[] = ['admin', 'client', 'viewer', 'application'];
 const VERIFIED_TOKEN_CACHE_MAX = 4096;
 const TOKEN_PREFIX = 'mdb1';

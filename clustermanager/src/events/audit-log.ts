@@ -1,6 +1,5 @@
 import { APPLICATION_NAME } from '@memdb/protocol';
-import { FIXED_TOKEN_NAME } from '../auth/tokens.js';
-import type { LogFields, ManagerTelemetry } from '../options.js';
+import { FIXED_TOKEN_NAME, type LogFields, type ManagerTelemetry } from '../options.js';
 import { describeAction, type Failure } from './action-texts.js';
 import type { EventLog } from './event-log.js';
 

@@ -5,7 +5,7 @@ import { decodeRoot } from '../../collections/collection.js';
 import type { KeyEntry } from '../../migrate/entry.js';
 import { openRoot } from '../../migrate/root-elements.js';
 import { clusterNowMs } from '../../migrate/target/cluster-clock.js';
-import type { ReadOptions } from '../../migrate/target/read-key.js';
+import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { RootCopies, type RootCopy } from '../../migrate/target/root-copies.js';
 import { topologyOf } from '../cluster-snapshot.js';
 import { DatabaseSnapshot } from './database-snapshot.js';

@@ -1,10 +1,10 @@
 import { Namespace, textBytes } from '@memdb/protocol';
 import { EXPIRY_TOLERANCE_MS } from '../../migrate/codecs/differences.js';
-import type { KeyEntry, StoreEntry } from '../../migrate/entry.js';
+import type { KeyEntry, SpacePart, StoreEntry } from '../../migrate/entry.js';
 import type { KeyAddress } from '../../migrate/key-address.js';
-import type { SpacePart } from '../../migrate/space-part.js';
 import { CollectionError } from '../../migrate/target/key-commands.js';
-import type { ReadKey, ReadOptions } from '../../migrate/target/read-key.js';
+import type { ReadKey } from '../../migrate/target/read-key.js';
+import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { openKeys } from '../../migrate/target/whole-keys.js';
 import { nameHash } from '../../model/record.js';
 

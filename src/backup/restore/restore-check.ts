@@ -1,6 +1,6 @@
 import type { StoreEntry } from '../../migrate/entry.js';
 import { type KeyAddress, placeOf } from '../../migrate/key-address.js';
-import type { ReadOptions } from '../../migrate/target/read-key.js';
+import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { RestorePart } from '../contents/restore-part.js';
 import { readBack } from './read-back.js';

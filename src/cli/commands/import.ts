@@ -12,7 +12,7 @@ import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis
 import { type ImportResult, importEntries } from '../../migrate/target/import-entries.js';
 import { ImportRoom } from '../../migrate/target/import-room.js';
 import { raiseStamps } from '../../migrate/target/raise-stamps.js';
-import type { ReadOptions } from '../../migrate/target/read-key.js';
+import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
 import { CLIENT_COUNTER_MAX } from '../../model/lamport-clock.js';
 import { readClusterClock } from '../../provisioning/node-statuses.js';

@@ -3,8 +3,8 @@ import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
 import { showValue } from '../../terminal/value-text.js';
 import { expiryDifference, sides } from '../codecs/differences.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
+import type { SpacePart } from '../entry.js';
 import { type KeyEntry, type StoreEntry, typeOfEntry } from '../entry.js';
-import type { SpacePart } from '../space-part.js';
 
 /** Says how a whole key of MemDB differs from that of a source; undefined if it does not. */
 export function differenceOf(source: StoreEntry | undefined, stored: StoreEntry | undefined): string | undefined {

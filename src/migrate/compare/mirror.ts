@@ -8,7 +8,7 @@ import { partsOfSpace } from '../space-part.js';
 import { withRetries } from '../target/attempt.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { CollectionError } from '../target/key-commands.js';
-import type { ReadOptions } from '../target/read-key.js';
+import type { ReadOptions } from '../target/read-options.js';
 import { besideStored, keyEntryOf } from '../target/whole-keys.js';
 import { differenceOf, hasSameDeliveries } from './key-difference.js';
 

@@ -12,7 +12,7 @@ import { addressIn, addressOfId, idOf, type KeyAddress, placeOf } from '../key-a
 import { KeyMap } from '../key-map.js';
 import { needsValkey } from '../libraries.js';
 import { CollectionError } from '../target/key-commands.js';
-import type { ReadOptions } from '../target/read-key.js';
+import type { ReadOptions } from '../target/read-options.js';
 import { SpaceSkipped } from '../target/read-space.js';
 import { keyEntryOf, readWholeKeys, type StoredKey, withWholeKeys } from '../target/whole-keys.js';
 

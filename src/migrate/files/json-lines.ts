@@ -3,9 +3,9 @@ import { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
+import type { SpacePart } from '../entry.js';
 import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from '../entry.js';
 import { type Origin, originOfMember } from '../origin.js';
-import type { SpacePart } from '../space-part.js';
 import { partToJson } from './collection-json.js';
 
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */

@@ -1,10 +1,11 @@
 import { byteText } from '@memdb/protocol';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
-import { type CollectionPart, follows } from '../collection-part.js';
+import type { CollectionPart } from '../collection-part.js';
 import type { EntryOrRejection, KeyEntry } from '../entry.js';
+import { follows, type SpacePart } from '../entry.js';
 import { KeyMap } from '../key-map.js';
-import { SpaceBuilder, type SpacePart } from '../space-part.js';
+import { SpaceBuilder } from '../space-part.js';
 
 /** The consecutive lines of one space. */
 class OpenSpace {

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import { readClusterClock } from '../../provisioning/node-statuses.js';
-import type { ReadOptions } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 
 const clocks: WeakMap<Client, Promise<() => number>> = new WeakMap();
 

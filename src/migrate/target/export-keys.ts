@@ -5,7 +5,8 @@ import { bytesOfEntry, type KeyEntry, type StoreEntry, type StringEntry } from '
 import { addressIn, type KeyAddress } from '../key-address.js';
 import { spaceBytesOf } from '../root-elements.js';
 import { CollectionError } from './key-commands.js';
-import { keyReads, type ReadKey, type ReadOptions, readString } from './read-key.js';
+import { keyReads, type ReadKey, readString } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 import { openSpace } from './read-space.js';
 import { pagesOfDatabase } from './scan-database.js';
 import { pagesOfValues } from './value-pages.js';

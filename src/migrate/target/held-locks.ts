@@ -2,7 +2,8 @@ import { decodeLockLine, isTicketId } from '@memdb/protocol';
 import type { KeyAddress } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import { CollectionError } from './key-commands.js';
-import type { ReadKey, ReadOptions } from './read-key.js';
+import type { ReadKey } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 import { scanSelection } from './scan-database.js';
 import { openKeys } from './whole-keys.js';
 

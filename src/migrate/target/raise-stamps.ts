@@ -4,7 +4,7 @@ import { counterJumpMaxOf } from '../../cluster/reconfiguration/promotion.js';
 import { CLIENT_COUNTER_JUMP_MAX } from '../../model/lamport-clock.js';
 import type { Origin } from '../origin.js';
 import { withRetries } from './attempt.js';
-import type { ReadOptions } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 import { readTopology } from './room.js';
 import { STAGING_PREFIX } from './staged-collection.js';
 

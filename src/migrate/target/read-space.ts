@@ -1,11 +1,11 @@
 import { SerialContent } from '@memdb/protocol';
 import type { PageSource } from '../../collections/page-reader.js';
+import type { SpacePart } from '../entry.js';
 import type { OpenedCollection } from '../read-collection.js';
 import { hasAllPages, hasDueKeys, partsOfSpaceRoot, type RootRecord, spaceBytesOf } from '../root-elements.js';
-import type { SpacePart } from '../space-part.js';
 import { clusterNowMs } from './cluster-clock.js';
 import { CollectionError, KeyChangedError, KeyCommands } from './key-commands.js';
-import type { ReadOptions } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 import { NO_PAGES, RootCopies } from './root-copies.js';
 
 /** Reads a space of the cluster as it is at one moment. */

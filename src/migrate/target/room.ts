@@ -26,7 +26,7 @@ import { idOf, placeOf } from '../key-address.js';
 import { withRetries } from './attempt.js';
 import { Demand, type LargeCollection, type StoreDemand } from './demand.js';
 import { type PresentData, readPresentData, removeLeftovers } from './present-data.js';
-import type { ReadOptions } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 import { findUnchanged } from './unchanged-collections.js';
 import type { WriteOptions } from './write-options.js';
 

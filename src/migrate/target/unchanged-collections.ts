@@ -1,11 +1,12 @@
 import { createHash, type Hash } from 'node:crypto';
 import { byteText } from '@memdb/protocol';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import { type CollectionPart, typeOfPart } from '../collection-part.js';
-import { type KeyEntry, type StoreEntry, typeOfEntry } from '../entry.js';
+import type { CollectionPart } from '../collection-part.js';
+import { type KeyEntry, type StoreEntry, typeOfEntry, typeOfPart } from '../entry.js';
 import { idOf, type KeyAddress } from '../key-address.js';
 import { CollectionError } from './key-commands.js';
-import { type ReadOptions, readKey } from './read-key.js';
+import { readKey } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 
 /** Sums up a collection or a space part by part, so that two of any size can be compared. */
 class Digest {

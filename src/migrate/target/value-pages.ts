@@ -1,6 +1,6 @@
 import { capabilitiesOf, type ScannedKey, ScannedKind, type ScanPlace } from '@memdb/protocol';
 import { withRetries } from './attempt.js';
-import type { ReadOptions } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 
 const NO_BYTES = new Uint8Array(0);
 

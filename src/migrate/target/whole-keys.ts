@@ -1,10 +1,11 @@
 import { byteText } from '@memdb/protocol';
-import { type CollectionPart, type Element, follows, type Part } from '../collection-part.js';
-import { bytesOfEntry, type EntryOrRejection, type KeyEntry, type StoreEntry } from '../entry.js';
+import type { CollectionPart, Element } from '../collection-part.js';
+import { bytesOfEntry, type EntryOrRejection, follows, type KeyEntry, type Part, type StoreEntry } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
 import { CollectionError } from './key-commands.js';
 import { readInOrder } from './read-in-order.js';
-import { keyReads, type ReadKey, type ReadOptions } from './read-key.js';
+import { keyReads, type ReadKey } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 
 /** Keys with all their elements in one entry, to compare them or to count their elements. */
 

@@ -2,9 +2,8 @@ import { EXPIRES_AT_MS_MAX, lifetimeUntil, SpaceCommand } from '@memdb/protocol'
 import type { ConsumerGroup } from '../../rdb/values.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import type { CollectionHead, CollectionPart, Element, PartType } from '../collection-part.js';
-import type { KeyEntry } from '../entry.js';
+import type { KeyEntry, SpacePart } from '../entry.js';
 import type { Words } from '../replies.js';
-import type { SpacePart } from '../space-part.js';
 import { type KeyCommand, withKey } from './key-commands.js';
 
 /** The Redis commands that rebuild a key. */

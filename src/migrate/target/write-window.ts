@@ -1,6 +1,6 @@
 import type { KeyEntry } from '../entry.js';
 import { bytesOfEntry } from '../entry.js';
-import type { ReadOptions } from './read-key.js';
+import type { ReadOptions } from './read-options.js';
 
 /** An element costs a node about as much time as this many bytes of a string. */
 const ELEMENT_WEIGHT = 512;

@@ -77,8 +77,8 @@ const PLANTED_IN_RANGES: readonly Mutant[] = [
     name: 'denial-of-flushes-stays-behind',
     why: 'A script takes the rights of its sender to the proposer, without the denial of flushes.',
     file: 'dist/src/redis/proposer/sent-commands.js',
-    find: 'JSON.stringify([keyId, grants, digest])',
-    replace: 'JSON.stringify([keyId, { ...grants, flush: undefined }, digest])',
+    find: 'JSON.stringify([keyId, grants])',
+    replace: 'JSON.stringify([keyId, { ...grants, flush: undefined }])',
   },
 ];
 

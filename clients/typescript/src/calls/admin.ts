@@ -31,7 +31,6 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
-import { editLine } from '../locks/edit-line.js';
 import type { KeysOptions, KillOptions, OperationOptions } from '../options.js';
 import {
   nodeRequest,
@@ -85,6 +84,13 @@ export interface ChangeOptions extends OperationOptions {
   readonly node?: number;
 }
 
+type EditLine = (
+  calls: Calls,
+  key: Uint8Array,
+  edits: readonly LockEdit[],
+  options: OperationOptions,
+) => Promise<unknown>;
+
 /**
  * Operator requests to single nodes and to the cluster; available as `db.admin`. Nodes are named by their number in
  * the topology. Except for `status`, `topology`, `preview` and `editLock`, methods need an admin key and `role: 'admin'`, and fail
@@ -95,8 +101,10 @@ export interface ChangeOptions extends OperationOptions {
 export class Admin {
   readonly #calls: Calls;
   readonly #topology: () => TopologyDescription | undefined;
+  readonly #editLine: EditLine;
 
-  constructor(calls: Calls, topology: () => TopologyDescription | undefined) {
+  constructor(calls: Calls, topology: () => TopologyDescription | undefined, editLine: EditLine) {
+    this.#editLine = editLine;
     this.#calls = calls;
     this.#topology = topology;
   }
@@ -189,7 +197,7 @@ export class Admin {
 
   /** Edits the line of the lock with this stored key, for `breakLock`. It needs the right to write that key. */
   async editLock(key: Uint8Array, edits: readonly LockEdit[], options: OperationOptions = {}): Promise<void> {
-    await editLine(this.#calls, Uint8Array.from(key), edits, options);
+    await this.#editLine(this.#calls, Uint8Array.from(key), edits, options);
   }
 
   /** One page of the sizes of a partition's keys, from any of its replicas. `clusterUsage` adds up all pages. */

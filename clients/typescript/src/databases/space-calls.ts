@@ -89,7 +89,9 @@ export class SpaceCalls {
       };
       const giveUp = (): void => {
         leave();
-        const awaited = isDrop ? 'the earlier calls on its space' : 'a drop of its space, which waits for running transactions; inside one, use only tx';
+        const awaited = isDrop
+          ? 'the earlier calls on its space'
+          : 'a drop of its space, which waits for running transactions; inside one, use only tx';
         reject(signal?.aborted === true ? abortedBeforeStartError(signal) : behindError(timeoutMs, awaited));
         this.#goOn(space);
       };

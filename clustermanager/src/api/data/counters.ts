@@ -7,7 +7,7 @@ import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { counterAddSchema, parseExpiry, counterQuery, tryAddResultSchema, tryAddSchema } from './data-schemas.js';
+import { counterAddSchema, counterQuery, parseExpiry, tryAddResultSchema, tryAddSchema } from './data-schemas.js';
 import { noContent } from './values.js';
 import { rejectConditionalHeaders } from './versions.js';
 

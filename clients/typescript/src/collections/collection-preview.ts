@@ -15,11 +15,11 @@ import {
   textBytes,
   viewOf,
 } from '@memdb/protocol';
-import { checkedReply } from '../collections/replies.js';
+import type { CommandRelay } from '../calls/send-commands.js';
+import { sendCommands } from '../calls/send-commands.js';
 import type { Key, OperationOptions } from '../options.js';
 import { bytesOf, isBytes, textOf } from '../request/text.js';
-import type { CommandRelay } from './send-commands.js';
-import { sendCommands } from './send-commands.js';
+import { checkedReply } from './replies.js';
 
 /**
  * An element of a collection. That of a hash has a `field`, and that of a sorted set a `score`. An entry of a stream has
