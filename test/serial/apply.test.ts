@@ -16,6 +16,7 @@ import { writeOf } from '../harness/support/serial-rounds.js';
 const STAMPER = {
   machine: { holdsBack: () => false },
   self: 1,
+  store: {},
   sets: { format: FORMAT_HIGHEST },
   lamport: { next: () => 100 } as unknown as LamportClock,
 } as unknown as ApplyContext;

@@ -7,7 +7,7 @@ import { WarmUp, type WarmUpOptions } from '../../src/serial/collections/warm-up
 function warmUpWith(links: readonly (PeerLink | undefined)[], reachable: () => boolean): WarmUp {
   return new WarmUp({
     store: {},
-    pulls: { fetchedBytes: 0 },
+    pulls: { fetchedBytes: 0, lackingRoom: new Set() },
     links,
     reachable,
     onAnswer: () => {},
