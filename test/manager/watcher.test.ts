@@ -88,7 +88,7 @@ test('after a cluster restarts empty, the manager shows the new nodes even if th
     admin: { topology: async (): Promise<object> => client.topology, status: away, metrics: away },
   };
   const kinds: string[] = [];
-  const world = { wallMs: () => STARTED_MS };
+  const world = { wallMs: () => STARTED_MS, monotonicMs: () => 0 };
   const events = { add: (kind: string) => kinds.push(kind) };
   const watcher = new Watcher({ link: { client }, world, events, onPoll: () => {} } as unknown as WatcherOptions);
   await watcher.poll();
@@ -109,7 +109,7 @@ test('the event feed names each change of an application once, and none from bef
   const messages: string[] = [];
   const watcher = new Watcher({
     link: { client: { topology, admin: { topology: async () => topology, status, metrics } } },
-    world: { wallMs: () => STARTED_MS },
+    world: { wallMs: () => STARTED_MS, monotonicMs: () => 0 },
     events: { add: (_kind: string, _severity: string, message: string) => messages.push(message) },
     onPoll: () => {},
   } as unknown as WatcherOptions);
