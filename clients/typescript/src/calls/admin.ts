@@ -195,9 +195,9 @@ export class Admin {
     return (await Promise.all(reports)).flatMap(({ addresses }) => addresses);
   }
 
-  /** Edits the line of the lock with this stored key, for `breakLock`. It needs the right to write that key. */
+  /** Edits the line of the lock with this name, for `breakLock`. It needs the right to write that key. */
   async editLock(key: Uint8Array, edits: readonly LockEdit[], options: OperationOptions = {}): Promise<void> {
-    await this.#editLine(this.#calls, Uint8Array.from(key), edits, options);
+    await this.#editLine(this.#calls, Uint8Array.from(bytesOf(this.#calls.prefix.stored(key))), edits, options);
   }
 
   /** One page of the sizes of a partition's keys, from any of its replicas. `clusterUsage` adds up all pages. */
