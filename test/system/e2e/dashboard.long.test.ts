@@ -503,7 +503,8 @@ const DESCRIBE_FOCUS = `(() => {
   if (element === null || element === document.body) return { name: '', isInDialog: false, isShown: false };
   const label = element.labels?.[0]?.textContent ?? element.textContent ?? '';
   const name = (element.getAttribute('aria-label') ?? label).trim();
-  const { outlineStyle, outlineWidth } = getComputedStyle(element);
+  const marked = document.getElementById(element.getAttribute('aria-activedescendant')) ?? element;
+  const { outlineStyle, outlineWidth } = getComputedStyle(marked);
   const isShown = outlineStyle !== 'none' && parseFloat(outlineWidth) > 0;
   return { name, isInDialog: element.closest('dialog') !== null, isShown };
 })()`;
