@@ -424,6 +424,38 @@ seeded('redis-url and keygen hand out no more than is meant', async (t) => {
   );
 });
 
+seeded('the spaces of an application are read, written, copied and dropped', async (t) => {
+  const at = '--app shop --space acme';
+  await run(`set plan free ${at}`);
+  await run(`cas plan free paid ${at}`);
+  await run(`contains plan ${at}`);
+  await run(`redis ${at} set seats 5`);
+  t.deepEqual([await text(`keys ${at}`), await db.space('acme').get('plan')], ['plan\nseats\n', 'paid']);
+  t.regex((await watched(at)).text, /put "plan" "paid"/);
+  const readLines = async function* (): AsyncGenerator<string> {
+    yield 'get seats';
+  };
+  t.regex((await run(`shell ${at}`, 0, { readLines })).text, /^5\n/);
+  await run(`delete seats ${at}`);
+  t.is(await text('space list --app shop --prefix ac --limit 1'), 'acme\n');
+  await run('space expire acme --app shop --ttl 1h');
+  t.truthy(await db.space('acme').expiresAt());
+  await run('space expire acme --app shop --never');
+  t.like(await json('space size acme --app shop'), { keys: 1 });
+  const file = await exported(at);
+  await run(`backup --to ${site.directory}/spaces`);
+  for (const copy of [`import ${file}`, `restore --from ${site.directory}/spaces`]) {
+    await run('space drop acme --app shop --yes');
+    await run(`get plan ${at}`, 3);
+    await run(`${copy} ${at}`);
+    await run(`compare ${file} ${at}`);
+    t.is((await json(`get plan ${at}`)).value, 'paid');
+  }
+  await run('space drop acme --app shop --yes');
+  for (const command of ['list', 'size acme', 'expire acme --never', 'drop acme --yes'])
+    await run(`space ${command} --app shop --database 1`, 2);
+});
+
 seeded('these tests have used each option of each command that takes --app', async (t) => {
   const program = new Command();
   for (const register of await commandsFor([])) register(program, {} as CliContext);
