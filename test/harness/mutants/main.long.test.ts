@@ -7,5 +7,5 @@ test('a hunt that catches nothing does not pass', (t) => {
   t.is(hunt('--sample', '0'), 2);
   t.is(hunt('--seeds', '0'), 2);
   t.is(hunt('--processes', '0'), 2);
-  t.is(hunt('quorum-one-too-small', '--minutes', '0'), 1, 'no time limit can end a hunt early');
+  t.is(hunt('--minutes', '0'), 2);
 });

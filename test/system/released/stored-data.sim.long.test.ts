@@ -146,6 +146,7 @@ async function memdb(cluster: SimCluster, words: string[], file?: string): Promi
   };
   const running = runCommand(ports, connect, await commandsFor(words), words, {
     readChunks,
+    isFile: () => true,
     nowMs: () => ports.clock.wallMs(),
   });
   const result = await world.settle(running, world.nowMs + 600_000);
