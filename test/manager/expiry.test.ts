@@ -11,6 +11,10 @@ function clientWithExpiry(expiresAt: Date | undefined): { readonly stored: unkno
       stored.push(options);
       return { applied: true, actualBytes: undefined, stamp: { counter: 1, node: 1 } };
     },
+    change: async (_key: Uint8Array, { expiry }: { expiry: unknown }) => {
+      stored.push(expiry);
+      return { applied: true, beforeBytes: undefined, stamp: { counter: 1, node: 1 } };
+    },
     explain: async () => ({ bytes: Buffer.from('old'), expiresAt, stamp: { counter: 1, node: 1 }, owners: [] }),
   };
   return { stored, client };
@@ -32,13 +36,13 @@ test('PUT with keepExpiry keeps the expiry of the previous value', async (t) => 
   t.is(stored.length, 3);
 });
 
-test('compare-and-set with keepExpiry keeps the expiry of the previous value', async (t) => {
+test('compare-and-set with keepExpiry lets the node keep the expiry, in the same step', async (t) => {
   const { stored, client } = clientWithExpiry(new Date(1_800_000_090_000));
   const change = { expected: { value: 'old' }, next: { value: 'new' } };
   const compare = async (more: object): Promise<number> =>
     (await managerApp(client).call('POST', '/keys/k/cas', { ...change, ...more })).status;
   t.deepEqual([await compare({ keepExpiry: true }), await compare({ ttlMs: 5 }), await compare({})], [200, 200, 200]);
-  t.deepEqual(stored, [{ expiresAt: new Date(1_800_000_090_000) }, { ttlMs: 5 }, {}]);
+  t.deepEqual(stored, ['keep', { ttlMs: 5 }, {}]);
   t.is(await compare({ keepExpiry: true, ttlMs: 5 }), 400);
 });
 

@@ -27,7 +27,7 @@ function recorder() {
       key: Bytes,
       { then, expiry }: Record<string, { set?: Bytes; add?: bigint; at?: Date; ttlMs?: number }>,
     ) => {
-      note(key, then.set ?? `${then.add}`, expiry?.at ?? expiry?.ttlMs);
+      note(key, then.set ?? `${then.add}`, typeof expiry === 'string' ? expiry : (expiry?.at ?? expiry?.ttlMs));
       return { applied: true, stamp, sum: 1n };
     },
     delete: async (key: Bytes) => void note(key, '', 'deleted'),
@@ -154,7 +154,7 @@ test('every route accepts common duration formats, and an expiry beyond ten year
   await ask('POST /api/v1/keys/k/cas', '{"expected":null,"next":{"value":"v"},"keepExpiry":true}');
   await ask(`POST ${RPC}/Change`, JSON.stringify({ key: 'aw==', set: '', expiresAt: far.toUTCString() }));
   await ask(`POST ${RPC}/Set`, '{"key":"aw==","ttl":"1.0001s"}');
-  t.deepEqual(expiries(), [far, far, far, 1001]);
+  t.deepEqual(expiries(), [far, 'keep', far, 1001]);
 });
 
 test('write routes accept expiresAt, but not together with ttl or without a time zone', async (t) => {

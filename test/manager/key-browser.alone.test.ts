@@ -92,10 +92,11 @@ for (const database of [0, 3, 16]) {
     t.like(shown, { key: 'text', keyBase64: undefined, found: true, value: 'two' });
     t.is(shown.replicas.length, 1);
     const swap = (value: string) =>
-      bodyOf('POST', `/keys/text/cas${query}`, { expected: { value }, next: { value: 'three' } });
+      bodyOf('POST', `/keys/text/cas${query}`, { expected: { value }, next: { value: 'three' }, keepExpiry: true });
     t.like(await swap('one'), { applied: false, actual: { value: 'two' } });
     t.like(await swap('two'), { applied: true });
     t.is(await redis.ask('GET text'), 'three');
+    t.true(Number(await redis.ask('PTTL text')) > 0);
     await api.call('DELETE', path);
     t.like(await bodyOf('GET', path), { found: false });
   });

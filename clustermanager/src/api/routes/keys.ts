@@ -1,4 +1,5 @@
 import type { z } from '@hono/zod-openapi';
+import type { Client } from '@memdb/client';
 import { deleteKey, isAtomic, storedKeyOf } from '@memdb/client/tools';
 import type { Lifetime } from '@memdb/protocol';
 import { compareAndSetAtomicKey, explainAtomicKey, setAtomicKey } from '../../cluster/atomic-keys.js';
@@ -103,12 +104,30 @@ export function registerKeys(api: Api, context: ManagerContext): void {
       const key = storedKeyOf(place);
       const { applied, actualBytes, stamp } = isAtomic(place)
         ? await compareAndSetAtomicKey(client, place, wanted, expiry)
-        : await client.compareAndSet(key, wanted, { ...(await resolveLifetime(context, key, expiry)) });
+        : expiry.keepExpiry === true && wanted.next !== undefined
+          ? await replaceKeepingExpiry(client, key, wanted.expected, wanted.next)
+          : await client.compareAndSet(key, wanted, { ...lifetimeOf({ ttlMs: expiry.ttlMs }, context.world) });
       const actual = actualBytes === undefined ? null : showValue(actualBytes);
       return { ...showName(place), applied, actual, stamp: { ...stamp } };
     };
     return (await runAction(request, context, { name: 'cas', fields: auditPlace(place), act })) as never;
   });
+}
+
+/** One step at the key's proposer, so that an expiry which somebody sets meanwhile stays too. */
+async function replaceKeepingExpiry(
+  client: Client,
+  key: Uint8Array,
+  expected: Uint8Array | undefined,
+  next: Uint8Array,
+) {
+  const condition = expected === undefined ? 'absent' : { value: expected };
+  const { applied, beforeBytes, stamp } = await client.change(key, {
+    if: condition,
+    then: { set: next },
+    expiry: 'keep',
+  });
+  return { applied, actualBytes: applied ? undefined : beforeBytes, stamp };
 }
 
 /** Determines when a written value expires: after `ttlMs` or, with `keepExpiry`, when the current value would. */
