@@ -377,7 +377,8 @@ inBrowser(
     t.true(await button('Remove', dialog()).isDisabled());
     await page.getByLabel('Type full to confirm').fill('full');
     await confirm('Remove');
-    await page.getByRole('link', { name: 'full' }).waitFor({ state: 'hidden' });
+    // Its data goes at once. Its name stays for about a minute, until the deletions are purged.
+    await page.getByRole('row', { name: /^full removing \d+ B of/ }).waitFor();
   },
 );
 
