@@ -116,7 +116,8 @@ async function removesWithoutConflicts(scene: Scene): Promise<void> {
   await api.call('PATCH', '/applications/shop', { memory: '2MiB' });
   const { total } = (await api.call('GET', '/conflicts')).body;
   await api.call('DELETE', '/applications/shop');
-  await api.until('/applications', ({ applications }) => applications.length === 0);
+  // The purge of its keys takes about a minute.
+  await api.until('/applications', ({ applications }) => applications.length === 0, 180_000);
   t.like((await api.call('GET', '/conflicts')).body, { total, conflicts: { length: 0 } });
   await page.getByText('A script with the fixed token removed the application shop.').waitFor();
   await page.getByText('private').first().waitFor({ state: 'hidden' });

@@ -44,8 +44,12 @@ export class ManagerApi {
   }
 
   /** Polls until the response satisfies `wanted`; on timeout rejects with the last response. */
-  async until<Found = Document>(path: string, wanted: (body: Found) => boolean): Promise<Found> {
-    const endMs = Date.now() + DEADLINE_MS;
+  async until<Found = Document>(
+    path: string,
+    wanted: (body: Found) => boolean,
+    deadlineMs: number = DEADLINE_MS,
+  ): Promise<Found> {
+    const endMs = Date.now() + deadlineMs;
     for (;;) {
       const { body } = await this.call('GET', path);
       if (wanted(body)) return body;
