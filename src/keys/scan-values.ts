@@ -8,6 +8,7 @@ import {
   ScannedKind,
   viewOf,
 } from '@memdb/protocol';
+import { RecordKind } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Store } from '../storage/store.js';
 
@@ -55,7 +56,9 @@ export class ScanValues {
     if (isOpening || !store.lookup(keyHash(key, view, 0, key.length, store.hashSeed), view, 0, key.length))
       return false;
     const { found } = store;
-    if (!serial) return !found.serial && found.counter === stamp.counter && found.node === stamp.node;
+    // An eviction leaves a tombstone with the stamp of the value.
+    const isValue = !found.serial && found.kind === RecordKind.value;
+    if (!serial) return isValue && found.counter === stamp.counter && found.node === stamp.node;
     const { head } = found;
     return found.serial && isFirm(head) && head.acceptedCounter === stamp.counter && head.acceptedNode === stamp.node;
   }
