@@ -1,3 +1,5 @@
+import { CallOrder, followsRead } from '@memdb/client/parts/dispatch/call-order.js';
+import { Kind } from '@memdb/client/parts/request/queued-call.js';
 import { type MemDbErrorOptions, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
@@ -153,4 +155,12 @@ test('with thousands of writes in flight, each still goes to the first replica o
     new Set(fake.cluster.requests.map(({ key, server }) => `${key} at ${fake.cluster.servers.indexOf(server)}`)).size,
     keys.length,
   );
+});
+
+test('a write does not pass a read that an earlier write has stopped waiting for', (t) => {
+  const [order, link] = [new CallOrder(() => {}), {} as never];
+  const [read, hurried, next] = [Kind.read, Kind.serial, Kind.serial].map((kind) => order.enter(kind, 1));
+  order.depart(read, link, 0);
+  t.is(order.admit(hurried, link, 'hurried'), link);
+  t.true(followsRead(next));
 });

@@ -242,10 +242,10 @@ export function isFirst(call: QueuedCall | undefined): boolean {
   return true;
 }
 
-/** Whether a read is just before this call in any of its queues. A node keeps the calls behind this one behind it too. */
+/** Whether a read may be before this write in any of its queues. A write that has followed one has sealed all before it. */
 export function followsRead(call: QueuedCall): boolean {
   for (let place: QueuedCall | undefined = call; place !== undefined; place = place.sibling)
-    if (place.earlier?.kind === Kind.read) return true;
+    if (place.earlier?.kind === Kind.read || place.queue?.first?.isSealed === true) return true;
   return false;
 }
 
