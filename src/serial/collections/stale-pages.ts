@@ -22,6 +22,8 @@ import type { MissingPageFetcher } from './page-pulls.js';
 
 /** Pages that wait for their roots are no concern below this share of the memory. */
 const WAITING_SHARE_MIN: number = 1 / 64;
+/** From this share on they are one at once, since a fast pull would fill the memory before its root is late by the clock. */
+const LATE_SHARE: number = 1 / 16;
 const PAGES_PER_QUESTION = 8192;
 const PAUSE_MS = 200;
 const TERMS: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: 2000 };
@@ -63,7 +65,7 @@ export class StalePages {
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
     if (store.liveBytes < SHORT_OF_MEMORY_SHARE * max) return;
     store.pages.unpinLeftOvers();
-    const waiting = store.pages.awaitingRoots;
+    const waiting = store.pages.awaitingRoots(LATE_SHARE * max);
     const waitingBytes = waiting.reduce((sum, { bytes }) => sum + bytes, 0);
     if (waitingBytes < WAITING_SHARE_MIN * max) return;
     this.#nextMs = nowMs + PAUSE_MS;
@@ -84,7 +86,7 @@ export class StalePages {
     const { lackingRoom } = pulls;
     const roomBytes = max === 0 ? Number.POSITIVE_INFINITY : max - store.liveBytes;
     if (roomBytes < 0 && store.pages.hasPins && !store.pages.hasUnfreedPages) {
-      for (const { hash, bytes } of store.pages.awaitingRoots) {
+      for (const { hash, bytes } of store.pages.awaitingRoots(LATE_SHARE * max)) {
         const isNew = bytes >= WAITING_SHARE_MIN * max && pulls.isPulling(hash) && !lackingRoom.has(hash);
         if (!isNew || !this.#mustKeepCopy(hash)) continue;
         lackingRoom.set(hash, bytes);

@@ -281,10 +281,10 @@ export class Pages {
     }
   }
 
-  /** The keys whose pages have been arriving for a while without a root, with the bytes of those pages. */
-  get awaitingRoots(): { readonly hash: number; readonly bytes: number }[] {
+  /** The keys whose pages have been arriving without a root for a while, or have reached `lateBytes`, with the bytes of those pages. */
+  awaitingRoots(lateBytes: number): { readonly hash: number; readonly bytes: number }[] {
     return [...this.#pinned]
-      .filter(([, { sweepsWithoutRoot }]) => sweepsWithoutRoot >= ROOT_LATE_AFTER_SWEEPS)
+      .filter(([, pinned]) => pinned.sweepsWithoutRoot >= ROOT_LATE_AFTER_SWEEPS || pinned.arrivedBytes >= lateBytes)
       .map(([hash, { arrivedBytes }]) => ({ hash, bytes: arrivedBytes }));
   }
 

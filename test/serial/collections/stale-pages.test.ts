@@ -16,7 +16,7 @@ test('a slow review of pages that frees nothing is followed by a pause', (t) => 
       pages: {
         underReview,
         hasPins: true,
-        awaitingRoots: [{ hash: 7, bytes: 500 }],
+        awaitingRoots: () => [{ hash: 7, bytes: 500 }],
         unpinLeftOvers: () => {},
         pinsFrom: () => ({ names: [] }),
       },

@@ -53,6 +53,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'large-rounds-inside': [1277118747],
   // A value expired while its read was being relayed, and its application deleted it at once.
   'epochs-processes-zones-format8-inside': [1450120798],
+  // A returning node fetched pages beyond its limit between two ticks.
+  'full-memory': [1211067053],
   // A node refused the repeat of a serial write, and took the repeat of the next one, which then changed nothing.
   // In 447056893 a cas was lost on its way, the writes behind it were applied, and its repeat was answered by their value.
   order: [792747560, 792747574, 447056893],
