@@ -1,6 +1,7 @@
 import type { Client } from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
+import { metricSum } from '../harness/simulator/world/sim-anti-entropy.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { clientOn, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
@@ -150,3 +151,15 @@ test('no set of 64 callers of four clients on four hot keys fails when their nod
     await t.notThrowsAsync(Promise.all(callers));
     await Promise.all(clients.map((client) => client.close()));
   }));
+
+for (const [pauseMs, mostRounds] of [
+  [200, 0],
+  [700, 1000],
+])
+  test(`a pause of ${pauseMs} ms amid a setMany of 2,000 keys costs at most ${mostRounds} rounds`, (t) =>
+    withTwoClients(async (db, _, cluster, node) => {
+      for (const name of cluster.names) cluster.world.network.link(name, 'client').detour(name === node ? pauseMs : 30);
+      await db.setMany(Array.from({ length: 2000 }, (_, at) => [`key:${at}`, 'v']));
+      const rounds = metricSum(cluster, 'serial_rounds_total');
+      t.true(rounds <= mostRounds, `${rounds} rounds`);
+    }));

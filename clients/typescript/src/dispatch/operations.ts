@@ -196,6 +196,11 @@ export class Operations {
       const operation = link.queue.shift();
       if (operation === undefined) return;
       this.#queued--;
+      // The answer to its first attempt has come while the repeat was queued.
+      if (operation.place?.repeat?.attempts.outcome === 'applied') {
+        this.succeed(operation, undefined);
+        continue;
+      }
       if (this.#endLateRetry(operation)) continue;
       const nowMs = this.turn.nowMs();
       if (link.window.isOverloaded && isTooLateToWrite(operation, nowMs)) {

@@ -16,6 +16,8 @@ const PAUSE_HALF_LIFE_MS = 7000;
 const IDLE_TICKS = 10;
 /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond at least. */
 const BYTES_PER_MS = 1000;
+/** A node gets this much more time for each key of a batch of writes. The repeat of a key would cost about as much. */
+const MS_PER_WRITTEN_KEY = 0.25;
 
 /** The longest recent pause, which fades. A node gets twice as long. */
 class RecentPause {
@@ -106,13 +108,14 @@ export class SilenceWatch {
   #check(link: Link, pulse: Pulse, nowMs: number): boolean {
     const tickMs = this.#tickMs;
     let sentAtMs = link.queue.length === 0 ? Number.POSITIVE_INFINITY : 0;
-    let bytes = 0;
+    let busyMs = 0;
     let hasLongPoll = false;
     for (const operation of link.pending.operations) {
       if (operation === undefined || operation.form === Form.own) continue;
       if (operation.prepared?.isLongPoll === true) hasLongPoll = true;
       else sentAtMs = Math.min(sentAtMs, operation.sentAtMs);
-      bytes = Math.max(bytes, operation.sentBytes);
+      const writtenKeys = operation.isWrite ? (operation.part?.indexes.length ?? 0) : 0;
+      busyMs = Math.max(busyMs, operation.sentBytes / BYTES_PER_MS + writtenKeys * MS_PER_WRITTEN_KEY);
     }
     const isOverdue = nowMs - sentAtMs >= PROBE_TICKS * tickMs + link.roundTripMs;
     const { chunks, pushedBytes } = link;
@@ -122,7 +125,7 @@ export class SilenceWatch {
     if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.canProbe))) pulse.silentTicks++;
     else if (pulse.silentTicks !== 0) this.#onPauseEnded(link, pulse, nowMs);
     const pauseTicks = Math.max(pulse.pause.ticksAt(nowMs), this.#commonPause.ticksAt(nowMs));
-    const travelTicks = Math.floor((2 * link.roundTripMs + bytes / BYTES_PER_MS) / tickMs);
+    const travelTicks = Math.floor((2 * link.roundTripMs + busyMs) / tickMs);
     if (pulse.silentTicks >= Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS + travelTicks) {
       link.isSilent = link.main.isSilent = link.main.isUnavailable = pulse.isLeft = true;
       this.#options.leave(link);

@@ -41,6 +41,11 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
   }
 
   @Override
+  int batchedWrites() {
+    return isWrite() ? items.size() : 0;
+  }
+
+  @Override
   void route(Routes routes) {
     Map<Link, Group> groups = new LinkedHashMap<>();
     for (Batch.Item item : items) {

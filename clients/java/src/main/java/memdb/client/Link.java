@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.ToDoubleFunction;
 
 /** One connection to one node, from its dial to its end. The dispatcher decides what becomes of its operations. */
 final class Link {
@@ -15,6 +16,11 @@ final class Link {
   private static final int DRAIN_CHECK_MS = 100;
   /** The connection is closed when the node owes so many replies for which no caller waits any more. */
   private static final int ABANDONED_MAX = 32_768;
+  /**
+   * The repeat of a plain write takes a round, so it counts for this much more in the send window. Thousands of rounds
+   * at once would keep a starved node from answering its peers.
+   */
+  private static final int REPEAT_BYTES = 8192;
 
   /** The creator of a connection, which is notified when its state changes. */
   interface Owner {
@@ -153,9 +159,9 @@ final class Link {
     return Double.POSITIVE_INFINITY;
   }
 
-  /** The length of the longest request that awaits its reply. */
-  int longestBytes() {
-    return awaited().stream().mapToInt(operation -> operation.sentBytes).max().orElse(0);
+  /** The highest figure among the requests that await their replies. */
+  double mostOf(ToDoubleFunction<Operation<?>> figure) {
+    return awaited().stream().mapToDouble(figure).max().orElse(0);
   }
 
   long pushedBytes() {
@@ -171,7 +177,8 @@ final class Link {
     do {
       lastCorrelation++;
     } while (lastCorrelation == 0 || owed.containsKey(lastCorrelation));
-    owed.put(lastCorrelation, new Owed(operation, isHeld ? 0 : window.onRequest(bytes, !operation.isWrite())));
+    int weight = operation.earlierAttempts() == null ? bytes : bytes + REPEAT_BYTES;
+    owed.put(lastCorrelation, new Owed(operation, isHeld ? 0 : window.onRequest(weight, !operation.isWrite())));
     inFlight++;
     if (isHeld) held++;
     operation.state = Operation.State.SENT;

@@ -101,6 +101,16 @@ abstract class Operation<T> {
   /** The terms of a plain write that is sent now, with this counter of the session. */
   abstract Terms termsOfWrite(long counter);
 
+  /** Null unless it is the repeat of a plain write. */
+  EarlierAttempts earlierAttempts() {
+    return null;
+  }
+
+  /** How many keys it writes as the frame of a batch. */
+  int batchedWrites() {
+    return 0;
+  }
+
   /** Whether the operation handles this refusal itself, instead of the dispatcher. */
   boolean overcomes(MemDbException refusal) {
     return false;

@@ -126,6 +126,7 @@ final class Operations {
     while (link.queue.size() > 0 && link.hasRoom()) {
       Operation<?> operation = link.queue.first();
       leaveQueue(operation);
+      if (operation instanceof SingleOperation<?> single && single.endIfApplied()) continue;
       if (endLateRetry(operation)) continue;
       link.window.onBegun(loop.nowMs());
       // Its node can be silent only from now on.

@@ -28,6 +28,8 @@ final class SilenceWatch {
   private static final int IDLE_TICKS = 10;
   /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond. */
   private static final double BYTES_PER_MS = 1000;
+  /** A node gets this much more time for each key of a batch of writes, whose repeat would cost about as much. */
+  private static final double MS_PER_WRITTEN_KEY = 0.25;
 
   /** The longest recent pause, which fades. A node gets twice as long. */
   private static final class RecentPause {
@@ -147,7 +149,8 @@ final class SilenceWatch {
   }
 
   private double travelTicks(Link link) {
-    return Math.floor((2 * link.roundTripMs + link.longestBytes() / BYTES_PER_MS) / tickMs);
+    double busyMs = link.mostOf(one -> one.sentBytes / BYTES_PER_MS + one.batchedWrites() * MS_PER_WRITTEN_KEY);
+    return Math.floor((2 * link.roundTripMs + busyMs) / tickMs);
   }
 
   private void probe(Link link, Pulse pulse, double sentAtMs) {

@@ -60,13 +60,26 @@ final class SingleOperation<T> extends Operation<T> {
     if (caller != null) place = caller.place;
     if (place != null && place.line != null) return;
     if (isWrite()) place = operations.enterWrite(target.name(), hash, request.body()[0]);
-    else if (!kind.acts()) place = operations.order.enter(Place.Kind.READ, hash);
-    else if (request.opcode() == Wire.COUNTER_DELETE) place = operations.order.enter(Place.Kind.ALONE, hash);
+    else if (request.opcode() == Wire.COUNTER_DELETE || request.opcode() == Wire.COUNTER_SURVEY) {
+      place = operations.order.enter(Place.Kind.ALONE, hash);
+    } else if (!kind.acts()) place = operations.order.enter(Place.Kind.READ, hash);
     else place = operations.order.enter(target.isCounter() ? Place.Kind.COMMUTING : Place.Kind.SERIAL, hash);
     if (caller != null) caller.place = place;
     if (isWrite() && !place.isFirst() && place.earlier.kind == Place.Kind.WRITE) {
       operations.serialKeys.onOverlap(hash, engine.loop.nowMs());
     }
+  }
+
+  @Override
+  EarlierAttempts earlierAttempts() {
+    return place == null ? null : place.attempts;
+  }
+
+  /** Ends a queued repeat whose first attempt has been acknowledged meanwhile. Returns whether it did. */
+  boolean endIfApplied() {
+    if (earlierAttempts() == null || place.attempts.result() != EarlierAttempts.Result.APPLIED) return false;
+    succeed(null);
+    return true;
   }
 
   /** Whether this is a plain write that only waits for the answers to its earlier attempts. */
