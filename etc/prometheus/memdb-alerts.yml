@@ -14,7 +14,7 @@ groups:
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} reaches no majority of the replicas of {{ $value }} partitions: reads and writes at quorum fail there" }
       - alert: MemDbWritesRefused
-        expr: sum without (operation, outcome) (increase(memdb_operations_failed_total{code=~"storage-full|memory-full", operation!~"get|contains|quorumGet|getMany|scan|range|query|resolve|counterParts|counterGet|counterScan"}[5m])) > 0
+        expr: sum without (operation, outcome) (increase(memdb_operations_failed_total{code=~"storage-full|memory-full", operation!~"get|contains|quorumGet|getMany|scan|range|query|resolve|counterSurvey|counterParts|counterGet|counterScan"}[5m])) > 0
         for: 1m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.instance }} refuses writes: {{ $labels.code }}" }

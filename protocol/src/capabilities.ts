@@ -6,6 +6,8 @@ const FIRST_FORMATS = {
   plainValues: 9,
   /** A counter's entries count in the results and limits of its serial adds. Promises bring them, and reads bring the register's ballot. */
   oneCounterSum: 9,
+  /** Nodes serve `counterSurvey`, and a client's `counterDelete` with an operation id. */
+  serialCounterDeletions: 9,
   /** A `change` can edit the line of a lock. */
   lineEdits: 9,
   /** Nodes serve `deleteMany`, and compare the versions of a `getMany` in one frame. */

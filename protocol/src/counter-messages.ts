@@ -9,6 +9,8 @@ import { BALLOT_BYTES, type Ballot, NO_BALLOT, readBallot, writeBallot } from '.
  *   reply        stamp
  * counterGet     as a get
  *   reply        0 i64 value
+ * counterSurvey  as a get
+ *   reply        0 u8 `Surveyed`
  * counterEntries 0 u16 0 · 2 u16 name bytes · 4 name
  *   reply        0 u16 entries · 2 u16 1 it has a register, 2 and a vote · 4 entries of 36 bytes · ballot of the vote
  * counterMerge   0 u16 entries · 2 u16 name bytes · 4 entries of 36 bytes · name
@@ -19,6 +21,9 @@ export const COUNTER_VALUE_BYTES = 8;
 export const COUNTER_LIST_HEADER_BYTES = 4;
 /** Offset of the counter's name in the body of a counterAdd, counterGet or counterEntries request. */
 const NAME_OFFSET = 4;
+
+/** What the reachable replicas hold of a counter: nothing, only the register of its serial adds, or entries of plain adds. */
+export const Surveyed = { nothing: 0, register: 1, entries: 2 } as const;
 
 /** Option bit of a counterAdd: the amount is subtracted. */
 const SUBTRACT_OPTION_BIT = 1;

@@ -14,6 +14,7 @@ import {
   Opcode,
   partitionOfHash,
   readCounterEntries,
+  Surveyed,
   viewOf,
   writeCounterList,
 } from '@memdb/protocol';
@@ -97,9 +98,13 @@ class CounterRead extends QuorumRead {
     return this.opcode === Opcode.counterDelete;
   }
 
+  get isSurvey(): boolean {
+    return this.opcode === Opcode.counterSurvey;
+  }
+
   /** An add at consistency `one` may be at any single replica. */
   override get queriesAllReplicas(): boolean {
-    return this.isDeletion;
+    return this.isDeletion || this.isSurvey;
   }
 
   override clear(): void {
@@ -129,6 +134,7 @@ class CounterRead extends QuorumRead {
  * Coordinates counter reads: merges the per-node entries from a quorum of replicas, with read repair unless a quorum
  * holds all of them (docs/design/counters.md). The same answers give the counter's register if a quorum has voted for
  * one ballot, and otherwise a serial read follows. A deletion is a read that repairs the replicas with a removal of each entry that it has found.
+ * A survey asks the same replicas as a deletion, and repairs none.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
@@ -245,7 +251,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.own.clear();
     entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
-    if (entries.hasRegister && !read.isRepairing && !read.isDeletion) {
+    if (entries.hasRegister && !read.isRepairing && !read.queriesAllReplicas) {
       read.vote = entries.vote ?? NO_BALLOT;
       this.#keepRegister(read);
     }
@@ -300,7 +306,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
   protected override hasEnoughAnswers(read: CounterRead): boolean {
     if (!super.hasEnoughAnswers(read)) return false;
-    if (!read.isDeletion) return true;
+    if (!read.queriesAllReplicas) return true;
     const awaited = this.reachable(read.set) & ~(read.answered | read.failed | read.leftOut);
     return read.set.members.every((member, at) => (awaited & (1 << at)) === 0 || this.#halfFails(member));
   }
@@ -312,6 +318,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override onEnoughAnswers(read: CounterRead): void {
+    if (read.isSurvey) {
+      read.holders = read.answered;
+      return;
+    }
     if (read.isDeletion) read.merged.removeAll();
     else read.merged.dropEnded(this.#options.turn.wallMs);
     read.hasRemoved ||= read.isDeletion && read.merged.list.count !== 0;
@@ -320,10 +330,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.holders = read.answered & read.merged.holders;
   }
 
-  /** A deletion asks a busy replica again, since that may hold adds that no other has. */
+  /** A deletion or survey asks a busy replica again, since that may hold adds that no other has. */
   protected override onRefused(read: CounterRead, at: number, view: DataView, body: number, end: number): void {
     const isBusy = end - body >= 2 && view.getUint16(body, true) === ErrorCode.overloaded;
-    if (read.isDeletion && isBusy) read.postpone(at);
+    if (read.queriesAllReplicas && isBusy) read.postpone(at);
     else this.onReplicaFailed(read, at);
   }
 
@@ -380,7 +390,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
       : hasRegister && !read.isQuorum(read.voters);
     this.release(read);
     if (target === undefined) return;
-    if (needsRegister)
+    if (opcode === Opcode.counterSurvey) {
+      const found = list.count !== 0 ? Surveyed.entries : hasRegister ? Surveyed.register : Surveyed.nothing;
+      replies.body(target, opcode, 0, correlation, Uint8Array.of(found));
+    } else if (needsRegister)
       onRegister(
         { target, opcode, correlation, deadlineMs, isPatient },
         name,

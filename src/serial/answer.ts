@@ -92,10 +92,9 @@ export function writeOperationReply(
   else if (kind !== 'applied' && kind !== 'unmet') {
     const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
     const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];
-    // The entries of a deleted counter are removed by now.
     // Below format 9 a plain write may have been seen before it came to a round.
     const mayBeSeen = kind === 'past-bound' && operation.isRepeated && !capabilitiesOf(sets.format).writesOnce;
-    const isUnknown = opcode === Opcode.counterDelete || mayBeSeen;
+    const isUnknown = operation.followsRemovals || mayBeSeen;
     replies.error(target, opcode, correlation, isUnknown ? withOutcome(error, 'unknown') : error);
   } else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
   else if (task === 'query' || task === 'execute') writeCommandsReply(replies, longReplies, target, operation);

@@ -188,8 +188,12 @@ export class SerialOperation {
 
   /** Whether it may have had an effect, in this attempt or an earlier one. A failure then has an unknown outcome. */
   get mayBeApplied(): boolean {
-    // The deletion of a counter has removed its entries before it comes to the register.
-    return this.isWrite && (this.isSent || this.#isElsewhere || this.opcode === Opcode.counterDelete);
+    return this.isWrite && (this.isSent || this.#isElsewhere || this.followsRemovals);
+  }
+
+  /** Whether it is the second half of a counter's deletion, whose first has removed the entries. */
+  get followsRemovals(): boolean {
+    return this.opcode === Opcode.counterDelete && !this.isFromClient;
   }
 
   /** The holder that works, and from which the operation takes its key; or 0. */

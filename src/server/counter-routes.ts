@@ -123,8 +123,7 @@ export class CounterRoutes {
     }
     // With a single replica and no pending reconfiguration, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
-    if ((isAlone && opcode !== Opcode.counterDelete) || consistency === Consistency.one)
-      counters.reads.readLocal(request);
+    if ((isAlone && !isStepOfDeletion(opcode)) || consistency === Consistency.one) counters.reads.readLocal(request);
     else counters.reads.read(request);
   }
 }
@@ -132,6 +131,11 @@ export class CounterRoutes {
 /** For a request that is not serial. */
 export function isPlainAdd(opcode: number): boolean {
   return opcode === Opcode.counterAdd || opcode === Opcode.counterAddExpiring;
+}
+
+/** These need a majority. */
+export function isStepOfDeletion(opcode: number): boolean {
+  return opcode === Opcode.counterSurvey || opcode === Opcode.counterDelete;
 }
 
 function bodyOf(

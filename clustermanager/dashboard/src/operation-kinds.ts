@@ -35,6 +35,7 @@ const LABELS: Readonly<Record<string, string>> = {
   counterAddExpiring: 'add to a counter, expiring',
   counterTryAdd: 'add to a counter, if it fits',
   counterDelete: 'delete a counter',
+  counterSurvey: 'check a counter before its deletion',
   counterParts: 'get the parts of a counter',
   counterGet: 'get a counter',
   valueScan: 'scan values',

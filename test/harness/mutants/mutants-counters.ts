@@ -81,6 +81,14 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'survey-misses-entries',
+    why: 'The survey before a deletion overlooks plain adds, so that only the register is cleared.',
+    workload: 'ending-counters',
+    file: 'dist/src/counters/reads.js',
+    find: 'list.count !== 0 ? Surveyed.entries',
+    replace: 'false ? Surveyed.entries',
+  },
+  {
     name: 'refund-outlives-its-add',
     why: 'A serial subtraction in a sliding window still frees its amount when the add has expired.',
     workload: 'recipes',

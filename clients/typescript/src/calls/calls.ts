@@ -1,4 +1,4 @@
-import type { Capabilities, ScanPlace } from '@memdb/protocol';
+import type { Capabilities, ScanPlace, SerialName } from '@memdb/protocol';
 import { capabilitiesOf, MemDbError, Namespace, Opcode, scanPosition } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
@@ -148,11 +148,10 @@ export class Calls {
     options: OperationOptions | undefined,
     begin: (value: Ready, options: OperationOptions) => Promise<Result>,
   ): Promise<Result> {
-    const { order } = this.#dispatcher.operations;
     return this.runLongCall(options, async (begun) => {
       const name = { namespace: Namespace.key, key: Uint8Array.from(checkedKeyBytes(this.prefix.stored(key))) };
-      const reservation = { ...PING, target: { kind: 'owners', name, skip: 0 }, isReservation: true } as const;
-      const place = (await this.prepared(reservation, begun)) as QueuedCall;
+      const { order } = this.#dispatcher.operations;
+      const place = await this.#reserve(name, begun);
       try {
         const ready = await value;
         return order.inPlaceOf(place, () => begin(ready, begun));
@@ -160,6 +159,30 @@ export class Calls {
         order.end(place, 'none');
       }
     });
+  }
+
+  /** Runs a call whose steps share one time limit, and one place among the calls on `name`. */
+  inSteps(
+    name: SerialName,
+    options: OperationOptions | undefined,
+    work: (step: <Result>(begin: (options: OperationOptions) => Promise<Result>) => Promise<Result>) => Promise<void>,
+  ): Promise<void> {
+    return this.runLongCall(options, async (begun) => {
+      const { turn, operations } = this.#dispatcher;
+      const endMs = turn.readClock() + this.timeoutOf(begun);
+      const place = await this.#reserve(name, begun);
+      const leftMs = (): number => Math.max(1, Math.ceil(endMs - turn.readClock()));
+      try {
+        await work((begin) => operations.order.inPlaceOf(place, () => begin({ ...begun, timeoutMs: leftMs() })));
+      } finally {
+        operations.order.end(place, 'none');
+      }
+    });
+  }
+
+  async #reserve(name: SerialName, options: OperationOptions): Promise<QueuedCall> {
+    const reservation = { ...PING, target: { kind: 'owners', name, skip: 0 }, isReservation: true } as const;
+    return (await this.prepared(reservation, options)) as QueuedCall;
   }
 
   /** The place of a scan just after a stored key. Throws MemDbError while the client knows no topology. */

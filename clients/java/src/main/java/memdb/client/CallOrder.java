@@ -53,6 +53,7 @@ final class CallOrder {
   private final Map<Integer, Line> lines = new HashMap<>();
   private final Engine engine;
   private long calls;
+  private Place reserved;
 
   CallOrder(Engine engine) {
     this.engine = engine;
@@ -61,13 +62,26 @@ final class CallOrder {
   /** Puts a call at the end of the line of a key. */
   Place enter(Place.Kind kind, int hash) {
     Line line = lines.computeIfAbsent(hash, Line::new);
-    Place place = new Place(kind, ++calls);
+    Place later = reserved != null && reserved.line == line ? reserved : null;
+    Place place = new Place(kind, later == null ? ++calls : later.number);
     place.line = line;
-    place.earlier = line.last;
-    if (line.last == null) line.first = place;
-    else line.last.later = place;
-    line.last = place;
+    place.earlier = later == null ? line.last : later.earlier;
+    place.later = later;
+    if (place.earlier == null) line.first = place;
+    else place.earlier.later = place;
+    if (later == null) line.last = place;
+    else later.earlier = place;
     return place;
+  }
+
+  /** Puts the call that {@code begin} makes at once just before a reserved place, and not at the end of its line. */
+  void inPlaceOf(Place place, Runnable begin) {
+    reserved = place;
+    try {
+      begin.run();
+    } finally {
+      reserved = null;
+    }
   }
 
   /**

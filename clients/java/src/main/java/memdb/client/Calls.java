@@ -157,7 +157,7 @@ final class Calls {
       throw Failures.badArgument("Deleting a counter needs a majority: leave out the consistency, or pass ALL.");
     }
     Consistency consistency = asked == Consistency.ALL ? asked : Consistency.QUORUM;
-    return plain(KeyRequests.counterDelete(consistency.level, written(name)), choices);
+    return new DeleteCounter(engine, written(name).clone(), consistency, choices.timeoutMsOr(settings.timeoutMs()));
   }
 
   Call<FencedLock> lock(byte[] name, Option[] options) {

@@ -68,7 +68,8 @@ public final class Counter {
 
   /**
    * Removes every add that was acknowledged before, at quorum or by a replica that can be reached. It needs a majority.
-   * The name can be used again at once. After a failure of unknown outcome some adds may be removed; call it again.
+   * The name can be used again at once. If the counter has plain adds, the loss of a node may leave the outcome
+   * unknown; call it again then.
    */
   public void delete(Option... options) {
     calls.deleteCounter(name, terms, options).await();

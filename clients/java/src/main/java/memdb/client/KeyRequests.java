@@ -62,6 +62,12 @@ final class KeyRequests {
         KeyRequests::parts);
   }
 
+  static Request<Integer> counterSurvey(int level, byte[] name) {
+    byte[] body = head(level, 0, name, 0).finish();
+    return new Request<>(Wire.COUNTER_SURVEY, Request.Kind.QUESTION, body, Request.Target.counter(name),
+        frame -> frame.body().finish(frame.body().u8()));
+  }
+
   static Request<Void> counterDelete(int level, byte[] name) {
     byte[] body = headWithAmount(level, 0, name, 0, false, 0).finish();
     return new Request<>(Wire.COUNTER_DELETE, Request.Kind.ADD, body, Request.Target.counter(name), frame -> null);

@@ -78,6 +78,14 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     });
   }
 
+  /** Clears the serial adds of a counter. */
+  static SerialRequest<Void> counterDelete(byte[] name, boolean awaitsAll) {
+    int options = Wire.OPTION_OPERATION | (awaitsAll ? CounterTerms.OPTION_ALL : 0);
+    byte[] body = KeyRequests.headWithAmount(SERIAL, options, name, 0, false, ID_BYTES).zeros(ID_BYTES).finish();
+    Request.Target target = Request.Target.counter(name);
+    return new SerialRequest<>(Wire.COUNTER_DELETE, target, body, body.length - ID_BYTES, frame -> null);
+  }
+
   static SerialRequest<TryAddResult> tryAdd(byte[] name, long amount, long max, Expiry expiry) {
     int moreBytes = ID_BYTES + 24;
     BodyWriter head = KeyRequests.headWithAmount(SERIAL, Wire.OPTION_OPERATION, name, amount, false, moreBytes);

@@ -31,6 +31,7 @@ final class Wire {
   static final int COUNTER_GET = 0x51;
   static final int COUNTER_SCAN = 0x54;
   static final int COUNTER_ADD_EXPIRING = 0x55;
+  static final int COUNTER_SURVEY = 0x0d;
   static final int COUNTER_DELETE = 0x56;
   static final int COUNTER_PARTS = 0x57;
   static final int COUNTER_TRY_ADD = 0x58;

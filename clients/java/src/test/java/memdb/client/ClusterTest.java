@@ -436,6 +436,10 @@ class ClusterTest {
     counter.delete();
     assertEquals(List.of(), Checks.result(db.async().counter("ending").parts()));
     assertEquals(5, counter.add(5));
+    AsyncCounter serial = db.async().counter("only serial");
+    serial.add(100);
+    serial.delete();
+    assertEquals(7, Checks.result(serial.add(7)));
   }
 
   @Test

@@ -297,6 +297,21 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
+  void theDeletionOfACounterWithoutPlainAddsIsRepeatedBeforeALaterAdd() {
+    format = 9;
+    connect();
+    CompletableFuture<Void> deletion = async.counter("n").delete();
+    async.counter("n").add(5);
+    asked(1).reply(0, new byte[] {1});
+    asked(1).drop();
+    FakeNode.Asked repeat = asked(2);
+    assertEquals(Wire.COUNTER_DELETE, repeat.opcode());
+    repeat.confirm();
+    result(deletion);
+    assertEquals(Wire.COUNTER_ADD, Checks.next(cluster.requests, "the add comes").opcode());
+  }
+
+  @Test
   void aNodeThatIsConnectedAgainGetsNoCallAtFirst() {
     connect();
     CompletableFuture<Void> write = async.set("k", "v");

@@ -1,0 +1,44 @@
+import test from 'ava';
+import { clientOn, pass, proposerOf, withClient } from './support/client-stage.js';
+
+for (const afterMs of [0, 0.3, 0.6, 1, 1.5, 2, 3, 5])
+  test(`the deletion of a counter outlasts a node that dies ${afterMs} ms after it began`, (t) =>
+    withClient({ hasOneOrder: true }, async (db, cluster) => {
+      const counter = db.counter('visits');
+      await counter.add(100n);
+      const node = await proposerOf(db, cluster, 'key');
+      const calls = Promise.all([counter.delete(), counter.add(5n)]);
+      await pass(cluster, afterMs);
+      cluster.crash(node);
+      t.deepEqual(await calls, [undefined, 5n]);
+    }));
+
+for (const way of ['request', 'answer'])
+  test(`a deletion whose ${way} is late takes effect once, and spares the adds of another client`, (t) =>
+    withClient({ hasOneOrder: true }, async (db, cluster) => {
+      const other = await clientOn(cluster, 'other');
+      const node = await proposerOf(db, cluster, 'key');
+      const { network } = cluster.world;
+      await db.counter('visits').add(100n);
+      const { operations } = db.stats;
+      const deletion = db.counter('visits').delete();
+      // Its place and the survey count as one operation each.
+      while (db.stats.operations < operations + 3) await pass(cluster, 0.01);
+      (way === 'request' ? network.link('client', node) : network.link(node, 'client')).detour(300);
+      while ((await other.counter('visits').get()) !== 0n);
+      await other.counter('visits').add(1n);
+      await deletion;
+      await other.counter('visits').add(10n, { consistency: 'one' });
+      await pass(cluster, 1000);
+      t.is(await db.counter('visits').get(), 11n);
+      await other.close();
+    }));
+
+test('a deletion removes a plain add that has reached only its own node', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const counter = db.counter('visits');
+    await counter.add(100n);
+    await Promise.all([counter.add(1n, { consistency: 'one' }), counter.delete()]);
+    await pass(cluster, 1000);
+    t.is(await counter.get(), 0n);
+  }));
