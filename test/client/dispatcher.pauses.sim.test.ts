@@ -163,3 +163,16 @@ for (const [pauseMs, mostRounds] of [
       const rounds = metricSum(cluster, 'serial_rounds_total');
       t.true(rounds <= mostRounds, `${rounds} rounds`);
     }));
+
+test('a client that has just left a node does not leave its successor for a short pause', (t) =>
+  withTwoClients(async (db, _, cluster, node) => {
+    const { world } = cluster;
+    const [, successor] = (await db.explain('key')).owners.map((owner) => cluster.nameOf(owner.node) as string);
+    world.pause(node);
+    await db.set('key', 'repeated');
+    const { repeats } = db.stats;
+    world.network.link(successor, 'client').detour(120);
+    await db.set('next', 'v');
+    t.is(db.stats.repeats, repeats);
+    world.resume(node);
+  }));

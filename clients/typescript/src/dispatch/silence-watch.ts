@@ -11,6 +11,9 @@ const PROBE_TICKS = 2;
 /** A longer pause of one node was a failure, and earns it no patience. */
 const PAUSE_TICKS_MAX = 25;
 const COMMON_PAUSE_TICKS_MAX = 100;
+/** A silence that begins so soon after a node was left may last `SUCCESSOR_TICKS`: the others take its work over, and are slow at first. */
+const HAND_OVER_TICKS = 50;
+const SUCCESSOR_TICKS = 18;
 const PAUSE_HALF_LIFE_MS = 7000;
 /** A connection that has only long polls is probed once in so many ticks. */
 const IDLE_TICKS = 10;
@@ -68,6 +71,8 @@ export class SilenceWatch {
   /** Of several nodes at once, so that its cause is the network. */
   readonly #commonPause: RecentPause = new RecentPause();
   #isBusy = false;
+  /** When a node was last left. */
+  #leftAtMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(options: SilenceWatchOptions) {
     this.#options = options;
@@ -126,7 +131,11 @@ export class SilenceWatch {
     else if (pulse.silentTicks !== 0) this.#onPauseEnded(link, pulse, nowMs);
     const pauseTicks = Math.max(pulse.pause.ticksAt(nowMs), this.#commonPause.ticksAt(nowMs));
     const travelTicks = Math.floor((2 * link.roundTripMs + busyMs) / tickMs);
-    if (pulse.silentTicks >= Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS + travelTicks) {
+    const ticksSinceLeft = (nowMs - this.#leftAtMs) / tickMs - pulse.silentTicks;
+    const leastTicks = ticksSinceLeft >= 0 && ticksSinceLeft < HAND_OVER_TICKS ? SUCCESSOR_TICKS : TICKS;
+    const patienceTicks = Math.max(leastTicks, 2 * pauseTicks) - PROBE_TICKS + travelTicks;
+    if (pulse.silentTicks >= patienceTicks) {
+      if (!link.main.isUnavailable) this.#leftAtMs = nowMs;
       link.isSilent = link.main.isSilent = link.main.isUnavailable = pulse.isLeft = true;
       this.#options.leave(link);
     }
@@ -152,8 +161,11 @@ export class SilenceWatch {
       if (error === undefined && pulse.isLeft) link.main.isUnavailable = false;
       pulse.isLeft = false;
       if (error === undefined) link.roundTripMs = Math.min(link.roundTripMs, ports.clock.monotonicMs() - sentAtMs);
-      // The connection is in the middle of a reply.
-      else if (error.code === 'unavailable') void Promise.resolve().then(() => leave(link));
+      else if (error.code === 'unavailable') {
+        this.#leftAtMs = ports.clock.monotonicMs();
+        // The connection is in the middle of a reply.
+        void Promise.resolve().then(() => leave(link));
+      }
     });
   }
 }

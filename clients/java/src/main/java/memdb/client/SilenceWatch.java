@@ -26,6 +26,12 @@ final class SilenceWatch {
   private static final double PAUSE_HALF_LIFE_MS = 7000;
   /** A connection that has only long polls is probed once in so many ticks. */
   private static final int IDLE_TICKS = 10;
+  /**
+   * A silence that begins so soon after a node was left may last SUCCESSOR_TICKS: the others take its work over, and
+   * are slow at first.
+   */
+  private static final int HAND_OVER_TICKS = 50;
+  private static final int SUCCESSOR_TICKS = 18;
   /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond. */
   private static final double BYTES_PER_MS = 1000;
   /** A node gets this much more time for each key of a batch of writes, whose repeat would cost about as much. */
@@ -66,6 +72,8 @@ final class SilenceWatch {
   /** Of several nodes at once, so that its cause is the network. */
   private final RecentPause commonPause = new RecentPause();
   private boolean isBusy;
+  /** When a node was last left. */
+  private double leftAtMs = Double.NEGATIVE_INFINITY;
 
   SilenceWatch(Engine engine) {
     this.engine = engine;
@@ -126,8 +134,11 @@ final class SilenceWatch {
     if (!hasSpoken && (pulse.isProbed || (isOverdue && !link.isReady()))) pulse.silentTicks++;
     else if (pulse.silentTicks != 0) onPauseEnded(link, pulse, nowMs);
     double pauseTicks = Math.max(pulse.pause.ticksAt(nowMs), commonPause.ticksAt(nowMs));
-    double spareTicks = pulse.silentTicks - (Math.max(TICKS, 2 * pauseTicks) - PROBE_TICKS);
+    double ticksSinceLeft = (nowMs - leftAtMs) / tickMs - pulse.silentTicks;
+    int leastTicks = ticksSinceLeft >= 0 && ticksSinceLeft < HAND_OVER_TICKS ? SUCCESSOR_TICKS : TICKS;
+    double spareTicks = pulse.silentTicks - (Math.max(leastTicks, 2 * pauseTicks) - PROBE_TICKS);
     if (spareTicks >= 0 && spareTicks >= travelTicks(link)) {
+      if (!link.isUnavailable) leftAtMs = nowMs;
       link.isSilent = true;
       link.isUnavailable = true;
       pulse.isLeft = true;
@@ -164,7 +175,9 @@ final class SilenceWatch {
     }, error -> {
       pulse.isProbed = false;
       pulse.isLeft = false;
-      if (error.code() == ErrorCode.UNAVAILABLE) engine.dispatcher.leave(link);
+      if (error.code() != ErrorCode.UNAVAILABLE) return;
+      leftAtMs = engine.loop.nowMs();
+      engine.dispatcher.leave(link);
     }));
   }
 }
