@@ -103,8 +103,9 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
   promote: `
     With --zone, all nodes of that zone must answer. Read docs/reference/promotion.md first.`,
   export: `
-    An export is no snapshot. It reads a collection of 1,000 elements or more in several requests. If that is deleted
-    meanwhile, or the elements of a list shift, the export names the key and exits with 1. Counters at 0 are left out.
+    Each space and atomic database is exported from one moment, but the other keys are not. A collection of 1,000
+    elements or more among those takes several requests. If it is deleted meanwhile, or the elements of a list shift,
+    the export names the key and exits with 1. Counters at 0 are left out.
     Without --app or --database, --prefix matches only keys of database 0.
 
     An RDB file holds one store of an application. Without --store, the export exits with 1 if the main store has
