@@ -164,15 +164,17 @@ for (const [pauseMs, mostRounds] of [
       t.true(rounds <= mostRounds, `${rounds} rounds`);
     }));
 
-test('a client that has just left a node does not leave its successor for a short pause', (t) =>
-  withTwoClients(async (db, _, cluster, node) => {
-    const { world } = cluster;
-    const [, successor] = (await db.explain('key')).owners.map((owner) => cluster.nameOf(owner.node) as string);
-    world.pause(node);
-    await db.set('key', 'repeated');
-    const { repeats } = db.stats;
-    world.network.link(successor, 'client').detour(120);
-    await db.set('next', 'v');
-    t.is(db.stats.repeats, repeats);
-    world.resume(node);
-  }));
+for (const fault of ['frozen', 'apart from its peers'])
+  test(`a client that has just left a node that is ${fault} does not leave its successor for a short pause`, (t) =>
+    withTwoClients(async (db, _, cluster, node) => {
+      const { world } = cluster;
+      const [, successor] = (await db.explain('key')).owners.map((owner) => cluster.nameOf(owner.node) as string);
+      if (fault === 'frozen') world.pause(node);
+      else for (const peer of cluster.names) if (peer !== node) world.cut(node, peer);
+      await db.set('key', 'repeated');
+      const { repeats } = db.stats;
+      world.network.link(successor, 'client').detour(120);
+      await db.set('next', 'v');
+      t.is(db.stats.repeats, repeats);
+      if (fault === 'frozen') world.resume(node);
+    }));

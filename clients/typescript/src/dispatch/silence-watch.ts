@@ -154,6 +154,7 @@ export class SilenceWatch {
 
   #probe(link: Link, pulse: Pulse, sentAtMs: number): void {
     const { probe, leave, ports } = this.#options;
+    const wasUsed = !link.main.isUnavailable;
     pulse.isProbed = true;
     pulse.probedAtMs = sentAtMs;
     probe(link, (error) => {
@@ -162,7 +163,7 @@ export class SilenceWatch {
       pulse.isLeft = false;
       if (error === undefined) link.roundTripMs = Math.min(link.roundTripMs, ports.clock.monotonicMs() - sentAtMs);
       else if (error.code === 'unavailable') {
-        this.#leftAtMs = ports.clock.monotonicMs();
+        if (wasUsed) this.#leftAtMs = ports.clock.monotonicMs();
         // The connection is in the middle of a reply.
         void Promise.resolve().then(() => leave(link));
       }

@@ -165,6 +165,7 @@ final class SilenceWatch {
   }
 
   private void probe(Link link, Pulse pulse, double sentAtMs) {
+    boolean wasUsed = !link.isUnavailable;
     pulse.isProbed = true;
     pulse.probedAtMs = sentAtMs;
     engine.dispatcher.ask(link, PROBE, PROBE_TIMEOUT_MS, Receiver.soon(engine.loop, pong -> {
@@ -176,7 +177,7 @@ final class SilenceWatch {
       pulse.isProbed = false;
       pulse.isLeft = false;
       if (error.code() != ErrorCode.UNAVAILABLE) return;
-      leftAtMs = engine.loop.nowMs();
+      if (wasUsed) leftAtMs = engine.loop.nowMs();
       engine.dispatcher.leave(link);
     }));
   }
