@@ -4,11 +4,11 @@ import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { repository, temporaryDirectory } from '../../system/e2e/memdb-process.js';
 
-const LONG = ['a.sim', 'b', 'harness/c'].map((name) => `test/${name}.long.test.ts`);
-const STAND_IN = '#!/bin/sh\necho "ran $*"\ncase "$*" in *$FAILING*) exit 1;; esac\n';
+const LONG = ['a.sim', 'b', 'harness/c', 'system/dashboard/d'].map((name) => `test/${name}.long.test.ts`);
+const STAND_IN = '#!/bin/sh\necho "ran $*"\ncase "$*" in *$FAILING*) exit 1;; *$HANGING*) exec sleep 600;; esac\n';
 
-/** Runs a script of `.ci/` among programs that only print their words, and fail if those have `FAILING`. */
-function runScript(t: ExecutionContext, [script, ...words]: string[], FAILING = 'nothing') {
+/** Runs a script of `.ci/` among programs that only print their words, fail if those have `FAILING`, and hang if `HANGING`. */
+function runScript(t: ExecutionContext, [script, ...words]: string[], FAILING = 'nothing', more = {}) {
   const directory = temporaryDirectory(t);
   cpSync(join(repository, '.ci'), join(directory, '.ci'), { recursive: true });
   const programs = ['node', 'npm', 'git', 'apt-get', 'micromamba', 'weed'].map((name) => `bin/${name}`);
@@ -16,7 +16,13 @@ function runScript(t: ExecutionContext, [script, ...words]: string[], FAILING = 
     mkdirSync(dirname(join(directory, file)), { recursive: true });
     writeFileSync(join(directory, file), STAND_IN, { mode: 0o755 });
   }
-  const env = { PATH: `${directory}/bin:${process.env.PATH}`, NODE_VERSIONS: ' ', FAILING };
+  const env = {
+    PATH: `${directory}/bin:${process.env.PATH}`,
+    NODE_VERSIONS: ' ',
+    FAILING,
+    HANGING: 'nothing',
+    ...more,
+  };
   return spawnSync(join(directory, '.ci', script), words, { env, encoding: 'utf8' });
 }
 
@@ -24,7 +30,7 @@ test('.ci/run runs each long test once, and fails with any of its steps', (t) =>
   const { status, stdout } = runScript(t, ['run']);
   t.is(status, 0, stdout);
   t.deepEqual([...(stdout.match(/\S+\.long\.test\.ts/g) ?? [])].sort(), LONG);
-  for (const failing of [LONG[0], LONG[1], 'mutants', 'follow-safety'])
+  for (const failing of [LONG[0], LONG[1], LONG[3], 'mutants', 'follow-safety'])
     t.is(runScript(t, ['run'], failing).status, 1, failing);
 });
 
@@ -34,5 +40,14 @@ test('.ci/release runs the steps that are named, goes on after a failure, and th
   t.deepEqual(alone.stdout.match(/^=== \D.*/gm), ['=== fresh-seeds', '=== all passed']);
   const { status, stdout } = runScript(t, ['release'], 'mutants');
   t.is(status, 1);
-  t.regex(stdout, /--sample 40\n.*main\.js mark\n.*--seeds 500\n.*main\.js list\n.*=== failed: mutants\n/s);
+  t.regex(stdout, /--sample 25\n.*main\.js mark\n.*--seeds 100\n.*main\.js list\n.*=== failed: mutants\n/s);
+});
+
+test('.ci/release ends a step at its time limit, and fails by its name', (t) => {
+  const { status, stdout } = runScript(t, ['release', 'fresh-seeds'], 'nothing', {
+    HANGING: '--seeds',
+    MINUTES: '0.01',
+  });
+  t.is(status, 1);
+  t.regex(stdout, /=== fresh-seeds has not ended within 0.01 minutes\n.*=== failed: fresh-seeds\n/s);
 });

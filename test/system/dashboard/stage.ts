@@ -43,7 +43,7 @@ export class DashboardStage {
   async connect(name: string): Promise<Programs> {
     const { body } = await this.api.call('GET', `/applications/${name}`);
     const db = await connect(body.clientUrl, { timeoutMs: SLOW_MS, connectTimeoutMs: SLOW_MS });
-    const redis = new Redis(body.redisUrl, { retryStrategy: () => null });
+    const redis = new Redis(body.redisUrl);
     this.#t.teardown(() => db.close().then(() => redis.disconnect()));
     return { db, redis };
   }
