@@ -1,6 +1,7 @@
 import { keyOf, partsOf, prefixOf } from '@memdb/client';
+import test from 'ava';
 import { createApplication } from '../provisioning/staged-applications.js';
-import { failureOf } from './support/client-stage.js';
+import { failureOf, pass, withClient } from './support/client-stage.js';
 import { all, staged } from './support/staged.js';
 
 const EMPTY = { keys: 0, bytes: 0 };
@@ -105,3 +106,18 @@ staged(
     t.is(await db.deleteRange({ prefix: 'l' }), 0);
   },
 );
+
+test('a tenant that a setMany has created with five keys and 102 bytes takes at most 280 bytes', (t) =>
+  withClient({ hasUsualFuel: true }, async (db, cluster) => {
+    const liveBytes = (): number => cluster.node('n1').store?.liveBytes ?? Number.NaN;
+    // The first write also stores a lease of the clock.
+    await db.set('first', 'v', { consistency: 'all' });
+    const before = liveBytes();
+    const space = db.space('tenant:4711');
+    await space.setMany(
+      ['name', 'plan', 'owner', 'checking', 'savings'].map((key, at) => [key, 'v'.repeat(at === 0 ? 18 : 14)]),
+    );
+    await pass(cluster, 100);
+    t.deepEqual(await space.size(), { keys: 5, bytes: 102 });
+    t.true(liveBytes() - before <= 280, `${liveBytes() - before} bytes`);
+  }));

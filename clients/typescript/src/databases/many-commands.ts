@@ -53,7 +53,7 @@ async function sendInParts<Result>(
   for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length; ) {
     const part = commands.slice(outcomes.length, outcomes.length + most);
     try {
-      const { replies } = await sender.send(part, isWrite);
+      const replies = isJoinable(part) ? await sendAsOneSet(sender, part) : (await sender.send(part, isWrite)).replies;
       outcomes.push(...part.map((_, at) => outcomeOf(replies[at] ?? null, read)));
       most = Math.min(2 * most, KEYS_PER_REQUEST);
     } catch (thrown) {
@@ -66,6 +66,17 @@ async function sendInParts<Result>(
     }
   }
   return outcomes;
+}
+
+function isJoinable(commands: readonly Words[]): boolean {
+  return commands.length > 1 && commands.every((words) => words.length === 3 && words[0] === 'set');
+}
+
+/** One reply is shorter than many, and is stored for retries. An `MSET` that fails has no effect, so each key then gets its own result. */
+async function sendAsOneSet(sender: Sender, sets: readonly Words[]): Promise<readonly RespValue[]> {
+  const mset: Words = ['mset', ...sets.flatMap((words) => words.slice(1))];
+  const [reply = null] = (await sender.send([mset], true, false, sets)).replies;
+  return errorIn(reply) === undefined ? sets.map(() => reply) : (await sender.send(sets, true)).replies;
 }
 
 function isSmall(commands: readonly Words[]): boolean {
