@@ -42,3 +42,13 @@ test('a deletion removes a plain add that has reached only its own node', (t) =>
     await pass(cluster, 1000);
     t.is(await counter.get(), 0n);
   }));
+
+test('a watch from now that begins amid a deletion does not hold up its next step', (t) =>
+  withClient({}, async (db) => {
+    await db.counter('visits').add(1n);
+    const deletion = db.counter('visits').delete();
+    const watch = db.watch({ from: 'now' });
+    await deletion;
+    t.is(await db.counter('visits').get(), 0n);
+    await watch.return();
+  }));

@@ -60,6 +60,10 @@ export class CallOrder {
     return place.call;
   }
 
+  get isInReservedPlace(): boolean {
+    return this.#reserved !== undefined;
+  }
+
   /** Gives a place to the call on its key that `begin` makes at once. The caller then ends the `reserved` one. */
   inPlaceOf<Result>(reserved: QueuedCall, begin: () => Result): Result {
     this.#reserved = reserved;

@@ -67,6 +67,10 @@ const CALLS: Readonly<Record<string, (db: Client, key: string) => Promise<unknow
     await Promise.all([ONE, SERIAL].map((options) => db.counter(key).add(1n, options)));
     await db.counter(key).delete();
   },
+  "a counter's delete, without plain adds": async (db, key) => {
+    await db.counter(key).add(1n);
+    await db.counter(key).delete();
+  },
   counters: (db, key) => drain(db.counters({ prefix: key })),
   collection: (db, key) =>
     db

@@ -23,8 +23,11 @@ class RepeatTest extends WithFakeNodes {
 
   private CompletableFuture<Void> call;
 
+  private int format = Wire.FORMAT_OLDEST;
+
   private void connect(UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, 3);
+    cluster.format = format;
     result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes)))));
     untilStatistics("all nodes are connected", statistics -> statistics.connections() == 3);
   }

@@ -16,7 +16,6 @@ abstract class WithFakeNodes {
   MemDb db;
   AsyncMemDb async;
   Engine engine;
-  int format = Wire.FORMAT_OLDEST;
   /** By so much the wall clock has run further than the monotonic one. */
   final AtomicLong suspendedMs = new AtomicLong();
   private final AtomicLong nanoseconds = new AtomicLong();
@@ -28,7 +27,6 @@ abstract class WithFakeNodes {
   /** The client repeats no plain write, unless the settings say so. */
   void connect(int nodes, UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, nodes);
-    cluster.format = format;
     Checks.result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes.subList(0, 1))).repeatWrites(false))));
   }
 
