@@ -26,6 +26,7 @@ const WAITING_SHARE_MIN: number = 1 / 64;
 const LATE_SHARE: number = 1 / 16;
 const PAGES_PER_QUESTION = 8192;
 const PAUSE_MS = 200;
+const FRESH_MS = 100;
 const TERMS: RequestTerms = { ...WHILE_REACHABLE, timeoutMs: 2000 };
 
 export interface StalePagesOptions {
@@ -47,6 +48,7 @@ export class StalePages {
   readonly #options: StalePagesOptions;
   readonly #forgotten: Counter;
   #nextMs = 0;
+  #beganMs = 0;
 
   constructor(options: StalePagesOptions) {
     this.#options = options;
@@ -60,6 +62,7 @@ export class StalePages {
     const { store, pulls, isProposing } = this.#options;
     const max = store.bounds.memoryBytesMax;
     this.#holdPullsWithoutRoom(max);
+    if (nowMs - this.#beganMs >= FRESH_MS) store.pages.isReviewFresh = false;
     // A review holds up replication, which needs its turn between two of them.
     if (store.pages.underReview.size !== 0) this.#nextMs = nowMs + PAUSE_MS;
     if (max === 0 || !store.pages.hasPins || nowMs < this.#nextMs) return;
@@ -69,6 +72,8 @@ export class StalePages {
     const waitingBytes = waiting.reduce((sum, { bytes }) => sum + bytes, 0);
     if (waitingBytes < WAITING_SHARE_MIN * max) return;
     this.#nextMs = nowMs + PAUSE_MS;
+    this.#beganMs = nowMs;
+    store.pages.isReviewFresh = true;
     for (const { hash } of waiting) {
       store.pages.underReview.add(hash);
       // One replica could fill the memory with pages before a slower one has answered.

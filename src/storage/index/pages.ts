@@ -72,6 +72,8 @@ export class Pages {
   isCountingReferences = false;
   /** The hashes of the keys whose pinned pages are being compared with other replicas, so that many may soon be freed. */
   readonly underReview: Set<number> = new Set();
+  /** Whether such a comparison has only just begun. One that waits for a silent replica must not hold up replication. */
+  isReviewFresh = false;
   readonly #segments: SegmentTable;
   #table: PageTable = new PageTable();
   readonly #pinned: Map<number, PinnedPages> = new Map();
