@@ -164,6 +164,17 @@ for (const [pauseMs, mostRounds] of [
       t.true(rounds <= mostRounds, `${rounds} rounds`);
     }));
 
+test('a large setMany with a short time limit leaves a frozen node in time, and other calls go on beside its repeats', (t) =>
+  withTwoClients(async (db, _, cluster, node) => {
+    cluster.world.pause(node);
+    const entries = Array.from({ length: 2000 }, (_, at) => [`key:${at}`, 'v'] as const);
+    const batch = db.setMany(entries, { timeoutMs: 600 });
+    await pass(cluster, 300);
+    t.is(await db.get('key'), 'old');
+    await batch;
+    cluster.world.resume(node);
+  }));
+
 for (const fault of ['frozen', 'apart from its peers'])
   test(`a client that has just left a node that is ${fault} does not leave its successor for a short pause`, (t) =>
     withTwoClients(async (db, _, cluster, node) => {

@@ -341,7 +341,8 @@ export class Operations {
   #queueOrShed(operation: Operation, link: Link): void {
     const { queue, window } = link;
     if (queue.length === 0) window.onFirstQueued();
-    const isCrowded = window.waitMs(queue.length) > operation.timeoutMs / 2;
+    // Queued repeats vanish at once when their first attempt is answered.
+    const isCrowded = queue.first?.place?.repeat === undefined && window.waitMs(queue.length) > operation.timeoutMs / 2;
     const passesOthers = operation.attempts > 0 || (operation.lane !== undefined && link === link.main);
     if (passesOthers || operation.prepared !== undefined || !isCrowded) {
       this.#enqueue(operation, queue, passesOthers && placesOf(operation).every(isFirst));

@@ -19,7 +19,7 @@ const PAUSE_HALF_LIFE_MS = 7000;
 const IDLE_TICKS = 10;
 /** A node answers nothing while a long request arrives, which is assumed to take this many bytes a millisecond at least. */
 const BYTES_PER_MS = 1000;
-/** A node gets this much more time for each key of a batch of writes. The repeat of a key would cost about as much. */
+/** A node gets this much more time for each key of a batch of writes, up to a quarter of its time limit. A repeat would cost as much. */
 const MS_PER_WRITTEN_KEY = 0.25;
 
 /** The longest recent pause, which fades. A node gets twice as long. */
@@ -120,7 +120,8 @@ export class SilenceWatch {
       if (operation.prepared?.isLongPoll === true) hasLongPoll = true;
       else sentAtMs = Math.min(sentAtMs, operation.sentAtMs);
       const writtenKeys = operation.isWrite ? (operation.part?.indexes.length ?? 0) : 0;
-      busyMs = Math.max(busyMs, operation.sentBytes / BYTES_PER_MS + writtenKeys * MS_PER_WRITTEN_KEY);
+      const writingMs = Math.min(writtenKeys * MS_PER_WRITTEN_KEY, operation.timeoutMs / 4);
+      busyMs = Math.max(busyMs, operation.sentBytes / BYTES_PER_MS + writingMs);
     }
     const isOverdue = nowMs - sentAtMs >= PROBE_TICKS * tickMs + link.roundTripMs;
     const { chunks, pushedBytes } = link;

@@ -220,6 +220,10 @@ export class OperationList {
     return found;
   }
 
+  get first(): Operation | undefined {
+    return this.#first;
+  }
+
   shift(): Operation | undefined {
     const operation = this.#first;
     if (operation !== undefined) this.remove(operation);

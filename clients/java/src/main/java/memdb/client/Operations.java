@@ -197,7 +197,9 @@ final class Operations {
   private void awaitRoom(Operation<?> operation, Link link) {
     int waiting = link.queue.size();
     if (waiting == 0) link.window.onQueue();
-    boolean isCrowded = link.window.waitMs(waiting) > operation.timeoutMs / 2.0;
+    // Queued repeats vanish at once when their first attempt is answered.
+    boolean hasRepeats = waiting != 0 && link.queue.first().earlierAttempts() != null;
+    boolean isCrowded = !hasRepeats && link.window.waitMs(waiting) > operation.timeoutMs / 2.0;
     if (operation.attempts > 0 || !operation.kind.isPlain() || !isCrowded) {
       enqueue(operation, link.queue, operation.attempts > 0 && operation.places().stream().allMatch(Place::isFirst));
     } else if (operation.lastError != null) {

@@ -160,7 +160,8 @@ final class SilenceWatch {
   }
 
   private double travelTicks(Link link) {
-    double busyMs = link.mostOf(one -> one.sentBytes / BYTES_PER_MS + one.batchedWrites() * MS_PER_WRITTEN_KEY);
+    double busyMs = link.mostOf(one ->
+        one.sentBytes / BYTES_PER_MS + Math.min(one.batchedWrites() * MS_PER_WRITTEN_KEY, one.timeoutMs / 4.0));
     return Math.floor((2 * link.roundTripMs + busyMs) / tickMs);
   }
 
