@@ -107,6 +107,7 @@ class BoundsTest extends WithFakeNodes {
     CompletableFuture<?> quick = async.get("quick");
     asked(1).value("v");
     Checks.result(quick);
+    node(1).isMute = true;
     CompletableFuture<Optional<String>> unheard = async.get("unheard");
     asked(1);
     pass(499);
