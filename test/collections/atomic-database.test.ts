@@ -252,3 +252,25 @@ for (const place of ['tree', 'journal'])
     t.like(proposer.database.facts, { isConverting: false, keys: 101 });
     t.is(proposer.database.get('k99')?.text, value);
   });
+
+test('no round of a checkpoint outgrows the room in the log, with many small collections', (t) => {
+  const pageBytesMax = 65_536;
+  const replica = new Replica();
+  const proposer = new DatabaseProposer(replica, 24e6, pageBytesMax);
+  for (let at = 0; at < 100; at++)
+    proposer.round((database) =>
+      database.edit(`k${at}`, CollectionType.list, (tree) => {
+        for (let element = 0; element < 12; element++) tree.insertAt(0, 'v'.repeat(200));
+      }),
+    );
+
+  let mostBytes = 0;
+  for (let round = 0; round < 100; round++) {
+    const { loggedBytes } = replica;
+    proposer.round((_database, opened) => Object.assign(opened, { wantedFuel: 1e9 }));
+    mostBytes = Math.max(mostBytes, replica.loggedBytes - loggedBytes);
+  }
+
+  t.true(mostBytes > pageBytesMax / 8 && mostBytes <= pageBytesMax, `${mostBytes} bytes`);
+  t.is(proposer.database.get('k99')?.tree?.count, 12);
+});

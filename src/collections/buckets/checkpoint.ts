@@ -64,11 +64,12 @@ export class BucketCheckpoint {
   *writing(): Sliced<{ readonly base: string; readonly bytes: number }> {
     const { directory, pages } = this.#table;
     for (const [at, entry] of this.#frozen.entries.entries()) {
+      const { writtenBytes } = this.#writer;
       if (entry?.tree !== undefined) yield* this.#writer.writingBelow(entry.tree.top);
       const page = entry === undefined ? '' : writeOwnPage(entry, entry.tree?.top, this.#writer);
       if (page !== '') this.#ownPages.set(entry as Entry, page);
       pages.work.spent += entry === undefined ? 1 : WORK_COSTS.key;
-      if (at % 64 === 0 || page !== '') yield;
+      if (at % 64 === 0 || this.#writer.writtenBytes !== writtenBytes) yield;
     }
     // Only this object adds or removes buckets. It begins anywhere, so that none always comes after the budget is spent.
     const all = [...directory.buckets];

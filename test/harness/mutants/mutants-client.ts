@@ -185,7 +185,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-forgotten-at-restart',
     why: 'A node does not time the locks that it has recovered.',
-    workload: 'locks',
+    test: 'test/server/locks/lock-keeper.sim.long.test.ts',
     file: 'dist/src/server/locks/lock-keeper.js',
     find: '() => this.#planReview(); this.#reviewChanges();',
     replace: '() => this.#planReview(); store.changedLocks.take();',

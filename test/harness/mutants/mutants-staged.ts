@@ -52,10 +52,10 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'conversion-outgrows-the-log',
-    why: 'A round of a conversion writes all long values of a bucket.',
+    why: 'A round of a checkpoint, as in a conversion, writes the pages of dozens of keys.',
     test: 'test/collections/atomic-database.test.ts',
     file: 'dist/src/collections/buckets/checkpoint.js',
-    find: "at % 64 === 0 || page !== ''",
+    find: 'at % 64 === 0 || this.#writer.writtenBytes !== writtenBytes',
     replace: 'at % 64 === 0',
   },
   {
