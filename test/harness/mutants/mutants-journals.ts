@@ -7,11 +7,11 @@ const JOURNALLING = 'dist/src/collections/journalling.js';
 const PLANTED: readonly Mutant[] = [
   {
     name: 'journal-lacks-deletions',
-    why: 'The deletion of a key of an atomic database gets no record in the journal.',
+    why: 'The replay of a journal skips the deletions of keys of an atomic database.',
     workload: 'atomic',
-    file: DATABASE,
-    find: 'out.byte(DatabaseRecord.deletion).sized(name);',
-    replace: ';',
+    file: 'dist/src/collections/buckets/bucket-keys.js',
+    find: 'const { hash, size } = peekKeyRecord(records);',
+    replace: 'const { hash, size } = peekKeyRecord(records); if (isDeletionRecord(records)) return records.skip(size);',
   },
   {
     name: 'journal-keeps-undone-writes',
@@ -86,7 +86,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'frame-needs-no-baton',
     why: 'A frame runs although the one before it in its connection has not run to its end.',
-    workload: 'shared-connections',
+    test: 'test/redis/frame-lane.sim.long.test.ts',
     file: 'dist/src/collections/batons.js',
     find: 'this.#left.take(name) === true',
     replace: 'true',
