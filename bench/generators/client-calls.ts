@@ -3,6 +3,7 @@ import type { Space } from '@memdb/client';
 import type { ClientLibrary, Structures } from './client-libraries.js';
 import { transferOf } from './coordination-libraries.js';
 import { valueText } from './key-space.js';
+import { PAIRED_LOADS, type PairedLoad } from './paired-calls.js';
 
 /** A load of a client library. Both functions take the index of a key, and reject after a wrong answer. */
 interface Calls {
@@ -47,6 +48,17 @@ async function readPage(space: Space): Promise<void> {
   assert.ok(page?.rows.length === PAGE.length && page.rows[0].value === VALUE, 'a page lacks rows');
 }
 
+function ofPair(load: PairedLoad): CallsOf {
+  return ({ structures }, keys) => {
+    assert.ok(structures, 'this library has only values');
+    const count = load.keys ?? keys.length;
+    return {
+      store: async (key) => key < count && structures.run(load.store ?? load, keys[key]),
+      call: (key) => structures.run(load, keys[key % count]),
+    };
+  };
+}
+
 /** The loads that etcd does not run. */
 export const STRUCTURE_CALLS: Readonly<Record<string, CallsOf>> = {
   add: ofStructures((db, key) => db.add(key)),
@@ -58,6 +70,8 @@ export const STRUCTURE_CALLS: Readonly<Record<string, CallsOf>> = {
   change: ofStructures((db, key) => db.increment(key)),
   hash: ofStructures((db, key) => db.setField(key, FIELDS[Math.floor(Math.random() * FIELDS.length)], VALUE)),
   lock: ofStructures((db, key) => db.lock(key)),
+  election: ofStructures((db, key) => db.lead(key)),
+  ...Object.fromEntries(Object.entries(PAIRED_LOADS).map(([name, load]) => [name, ofPair(load)])),
   transaction: ofStructures((db, key) => db.transfer(key, `${key}+`)),
 };
 

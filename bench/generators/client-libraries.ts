@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import type { Space } from '@memdb/client';
 import type { ChainableCommander, Redis } from 'ioredis';
 import { transferOf } from './coordination-libraries.js';
+import { openGrpc, openHttp } from './front-libraries.js';
 import { RELEASE_SCRIPT } from './load.js';
+import type { Pair } from './paired-calls.js';
 
 /** The calls of MemDB's client that are measured. The usual clients of its peers take the same shape. */
 export interface ClientLibrary {
@@ -32,11 +34,15 @@ export interface Structures {
   setField(key: string, field: string, value: string): Promise<unknown>;
   /** Takes a lock that is free, and releases it. */
   lock(key: string): Promise<unknown>;
+  /** Wins an election that has no other candidate, and resigns. Valkey takes a lock. */
+  lead(key: string): Promise<unknown>;
+  /** Makes this library's call of the two. */
+  run(pair: Pair, key: string): Promise<unknown>;
   /** Reads two numbers, and moves one unit between them in a serializable transaction. */
   transfer(from: string, to: string): Promise<unknown>;
 }
 
-export type LibraryName = 'memdb' | 'ioredis' | 'etcd3';
+export type LibraryName = 'memdb' | 'ioredis' | 'etcd3' | 'http' | 'grpc';
 
 /** With a tenth of a core, a call may take seconds. */
 const TIMEOUT_MS = 30_000;
@@ -46,6 +52,7 @@ const TRIES_MAX = 1_000_000n;
 /** Loads only the library that is measured. */
 export async function openLibrary(name: LibraryName, url: string, checkout?: string): Promise<ClientLibrary> {
   if (name === 'memdb') return await openMemdb(url, checkout);
+  if (name === 'http' || name === 'grpc') return (name === 'http' ? openHttp : openGrpc)(url);
   return await (name === 'ioredis' ? openValkey(url) : openEtcd(url));
 }
 
@@ -62,6 +69,12 @@ async function openMemdb(url: string, checkout: string | undefined): Promise<Cli
     increment: (key) => db.change(key, { then: { add: 1n } }),
     setField: (key, field, value) => db.hash(key).set(field, value),
     lock: async (key) => (await db.lock(key, { leaseMs: LEASE_MS })).release(),
+    async lead(key) {
+      const election = db.election(key, { leaseMs: LEASE_MS });
+      await election.campaign('candidate');
+      await election.resign();
+    },
+    run: (pair, key) => pair.memdb(db, key),
     transfer: (from, to) => db.atomic().transaction(transferOf(from, to)),
   };
   return Object.assign(db, { structures });
@@ -85,6 +98,12 @@ async function openValkey(url: string): Promise<ClientLibrary> {
   };
   const increment = (key: string): Promise<unknown> => write('incrby', key, '1');
   const release = String(await redis.script('LOAD', RELEASE_SCRIPT));
+  const lock = async (key: string): Promise<void> => {
+    const token = `${Math.random()}`;
+    assert.equal(await write('set', key, token, 'NX', 'PX', `${LEASE_MS}`), 'OK');
+    assert.equal(await write('evalsha', release, '1', key, token), 1);
+  };
+  const durable = { redis, write };
   const idle: Redis[] = [];
   return {
     set: (key, value) => write('set', key, value),
@@ -99,11 +118,9 @@ async function openValkey(url: string): Promise<ClientLibrary> {
       tryAdd: increment,
       increment,
       setField: (key, field, value) => write('hset', key, field, value),
-      async lock(key) {
-        const token = `${Math.random()}`;
-        assert.equal(await write('set', key, token, 'NX', 'PX', `${LEASE_MS}`), 'OK');
-        assert.equal(await write('evalsha', release, '1', key, token), 1);
-      },
+      lock,
+      lead: lock,
+      run: (pair, key) => pair.valkey(durable, key),
       async transfer(from, to) {
         // `WATCH` belongs to a connection, so each open transaction has its own.
         const own = idle.pop() ?? new Redis(url);

@@ -6,6 +6,7 @@ import type { CallsSetup } from '../generators/jobs.js';
 import { createApplication } from '../peers/application.js';
 import { encryptingEnvironment } from '../peers/encryption.js';
 import { startEtcd } from '../peers/etcd.js';
+import { type Front, frontOfEtcd, startBareHttp, startManager } from '../peers/fronts.js';
 import { type MemdbPeer, startMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { tlsSettings } from '../peers/tls.js';
@@ -14,9 +15,10 @@ import { closedLoop, inAlternation, type Side, WARM_SECONDS } from './rounds.js'
 import { atLeast, rowOfRounds } from './row.js';
 import { counted, Traffic } from './traffic.js';
 
-type Shape = Pick<CallsSetup, 'call'> & Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>>;
+type Shape = Pick<CallsSetup, 'call'> &
+  Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>> & { readonly front?: 'http' | 'grpc' };
 
-/** By its name: a load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. */
+/** By its name: a load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. The peer of gRPC is etcd. */
 const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, title?: string]>> = {
   set: [{ call: 'set' }, 2],
   'web-set': [{ call: 'set', isApart: true }, 2, 'set, each from its own callback'],
@@ -26,13 +28,44 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'try-add': [{ call: 'try-add' }, 0.8, 'tryAdd'],
   change: [{ call: 'change' }, 1],
   hash: [{ call: 'hash' }, 1, "a hash's set"],
+  'hash-get': [{ call: 'hash-get' }, 0.9, "a hash's get"],
+  'set-contains': [{ call: 'set-contains' }, 0.9, "a set's contains"],
+  'list-range': [{ call: 'list-range' }, 0.9, "a list's range"],
+  'sorted-range': [{ call: 'sorted-range' }, 0.9, "a sorted set's range"],
+  'sorted-add': [{ call: 'sorted-add' }, 1, "a sorted set's add"],
+  'large-hash-get': [{ call: 'large-hash-get' }, 0.7, 'get in a hash of 100,000'],
+  'large-set-contains': [{ call: 'large-set-contains' }, 0.7, 'contains in a set of 100,000'],
+  'large-list-range': [{ call: 'large-list-range' }, 0.7, 'range in a list of 100,000'],
+  'large-sorted-range': [{ call: 'large-sorted-range' }, 0.7, 'range in a sorted set of 100,000'],
+  'large-sorted-add': [{ call: 'large-sorted-add' }, 1, 'add in a sorted set of 100,000'],
   lock: [{ call: 'lock' }, 1, 'lock and release'],
+  election: [{ call: 'election' }, 1, 'campaign and resign'],
   transaction: [{ call: 'transaction' }, 1, 'a transaction of two keys'],
   get: [{ call: 'get' }, 1.5],
   'quorum-get': [{ call: 'quorum-get' }, 0.8, 'quorumGet'],
+  'serial-get': [{ call: 'serial-get' }, 0.9, 'a serial get'],
+  'atomic-get': [{ call: 'atomic-get' }, 0.9, 'get in an atomic database'],
+  'atomic-set': [{ call: 'atomic-set' }, 1, 'set in an atomic database'],
+  'space-get': [{ call: 'space-get' }, 0.9, 'get in a space'],
+  'get-many': [{ call: 'get-many', callers: 8 }, 1, 'getMany of 100 keys'],
+  'set-many': [{ call: 'set-many', callers: 8 }, 1, 'setMany of 100 keys'],
+  'delete-many': [{ call: 'delete-many', callers: 8 }, 1.2, 'setMany, then deleteMany'],
+  'delete-range': [{ call: 'delete-range', callers: 8 }, 0.6, 'setMany, then deleteRange'],
+  'json-get': [{ call: 'json-get' }, 0.9, 'json.get'],
+  'json-update': [{ call: 'json-update' }, 1, 'json.update'],
+  'http-get': [{ call: 'get', front: 'http' }, 0.7, 'HTTP GET, beside a bare server before Valkey'],
+  'grpc-set': [{ call: 'set', front: 'grpc' }, 1, 'gRPC Set, beside etcd'],
   mixed: [{ call: 'mixed' }],
   'lone-set': [{ call: 'set', callers: 1 }],
   'lone-get': [{ call: 'get', callers: 1 }],
+  'lone-lock': [{ call: 'lock', callers: 1 }],
+  'lone-hash': [{ call: 'hash', callers: 1 }],
+  'lone-hash-get': [{ call: 'hash-get', callers: 1 }],
+  'lone-atomic-get': [{ call: 'atomic-get', callers: 1 }],
+  'lone-get-many': [{ call: 'get-many', callers: 1 }],
+  'lone-delete-many': [{ call: 'delete-many', callers: 1 }],
+  'lone-json-update': [{ call: 'json-update', callers: 1 }],
+  'lone-http-get': [{ call: 'get', callers: 1, front: 'http' }],
   'clients-set': [{ call: 'set', clients: 64 }],
   'clients-get': [{ call: 'get', clients: 64 }],
   'clients-cas': [{ call: 'cas', clients: 64 }],
@@ -50,7 +83,11 @@ const KEYS_OF_LOAD = 100_000;
 interface Store extends Pick<CallsSetup, 'library' | 'url' | 'checkout'> {
   readonly name: string;
   readonly peer: Peer | MemdbPeer;
+  /** Undefined if it is not measured through HTTP or gRPC. */
+  readonly startFront?: () => Promise<Front>;
 }
+
+const isMemdb = ({ peer }: Store): boolean => 'httpPorts' in peer;
 
 export const calls: Part = {
   about:
@@ -61,10 +98,16 @@ export const calls: Part = {
     const stores = await startStores(context);
     const traffic = new Traffic();
     for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
-      const able = stores.filter(({ library }) =>
-        load === 'hot-update' ? library === 'memdb' : library !== 'etcd3' || !(load in STRUCTURE_CALLS),
+      const [{ call, front }] = LOADS[load];
+      const able = stores.filter(({ library, checkout }) => {
+        if (call === 'hot-update') return library === 'memdb';
+        // The other build may be from before spaces.
+        if (call === 'space-get' && checkout !== undefined) return false;
+        return library !== 'etcd3' || !(call in STRUCTURE_CALLS);
+      });
+      await attempt(context, load, () =>
+        front === undefined ? measureLoad(context, load, able, traffic) : measureFronts(context, load, able, traffic),
       );
-      await attempt(context, load, () => measureLoad(context, load, able, traffic));
     }
     context.notes.push(...traffic.notes);
     for (const peer of new Set(stores.map((store) => store.peer))) await peer.stop();
@@ -77,14 +120,23 @@ async function startStores(context: Context): Promise<Store[]> {
   const peers = chosen(options.choices, CHOICES, 'peers');
   const three = { durability: 'sync', nodes: 3, profileDirectory: undefined } as const;
   const memdb = await startMemdb(children, { ...three, profileDirectory: profileFolder(context, 'calls') });
-  const stores: Store[] = [{ name: 'MemDB', library: 'memdb', url: memdb.url, peer: memdb }];
+  const stores: Store[] = [
+    { name: 'MemDB', library: 'memdb', url: memdb.url, peer: memdb, startFront: () => startManager(children, memdb) },
+  ];
   if (peers.includes('valkey')) {
     const peer = await startReplicatedValkey(children);
-    stores.push({ name: 'Valkey', library: 'ioredis', url: `redis://127.0.0.1:${peer.ports[0]}`, peer });
+    const url = `redis://127.0.0.1:${peer.ports[0]}`;
+    stores.push({ name: 'Valkey', library: 'ioredis', url, peer, startFront: () => startBareHttp(children, url) });
   }
   if (peers.includes('etcd')) {
     const peer = await startEtcd(children);
-    stores.push({ name: 'etcd', library: 'etcd3', url: peer.ports.map((port) => `127.0.0.1:${port}`).join(), peer });
+    stores.push({
+      name: 'etcd',
+      library: 'etcd3',
+      url: peer.ports.map((port) => `127.0.0.1:${port}`).join(),
+      peer,
+      startFront: () => frontOfEtcd(peer),
+    });
   }
   if (peers.includes('application')) {
     const peer = await startMemdb(children, three);
@@ -112,9 +164,38 @@ async function startStores(context: Context): Promise<Store[]> {
       checkout,
       profileDirectory: profileFolder(context, 'calls-other'),
     });
-    stores.push({ name: OTHER, library: 'memdb', url: peer.url, checkout, peer });
+    stores.push({
+      name: OTHER,
+      library: 'memdb',
+      url: peer.url,
+      checkout,
+      peer,
+      startFront: () => startManager(children, peer, checkout),
+    });
   }
   return stores;
+}
+
+/** Measures a load through the fronts of the stores, whose CPU time counts as that of servers. */
+async function measureFronts(
+  context: Context,
+  load: string,
+  stores: readonly Store[],
+  traffic: Traffic,
+): Promise<void> {
+  const library = LOADS[load][0].front as 'http' | 'grpc';
+  const fronts: Front[] = [];
+  try {
+    for (const store of stores) fronts.push((await store.startFront?.()) ?? {});
+    const behindFronts = stores.flatMap((store, at): Store[] => {
+      const { [library]: url, child } = fronts[at];
+      const peer = { ...store.peer, pids: store.peer.pids.concat(child?.pid ?? []) };
+      return url === undefined ? [] : [{ ...store, library, url, peer }];
+    });
+    await measureLoad(context, load, behindFronts, traffic);
+  } finally {
+    for (const { child } of fronts) if (child !== undefined) await context.children.stop(child);
+  }
 }
 
 async function measureLoad(context: Context, load: string, stores: readonly Store[], traffic: Traffic): Promise<void> {
@@ -127,15 +208,16 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
     return { pids: peer.pids, generator };
   });
   for (const [at, side] of sides.entries())
-    await closedLoop(side, 1, stores[at].library === 'memdb' ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS));
+    await closedLoop(side, 1, isMemdb(stores[at]) ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS));
   const results = await inAlternation(rounds, sides, (side, at) =>
     counted(stores[at].peer, () => closedLoop(side, 1, seconds)),
   );
   for (const { generator } of sides) await generator.stop();
   const [memdb, ...others] = results;
   for (const [at, peer] of others.entries()) {
-    const { name, library } = stores[at + 1];
-    const target = library === 'ioredis' && least !== undefined ? atLeast(least) : undefined;
+    const { name } = stores[at + 1];
+    const target =
+      name === (shape.front === 'grpc' ? 'etcd' : 'Valkey') && least !== undefined ? atLeast(least) : undefined;
     context.rows.push(rowOfRounds(target ? title : `${load} / ${name}`, name, { memdb, peer }, target));
   }
   for (const [at, all] of results.entries()) traffic.add(load, stores[at].name, all);
