@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Space } from '@memdb/client';
-import type { ClientLibrary, Structures } from './client-libraries.js';
 import { transferOf } from './coordination-libraries.js';
 import { valueText } from './key-space.js';
+import type { ClientLibrary, Structures } from './library-calls.js';
 import { PAIRED_LOADS, type PairedLoad } from './paired-calls.js';
 
 /** A load of a client library. Both functions take the index of a key, and reject after a wrong answer. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
-import type { ClientLibrary } from './client-libraries.js';
 import { FRAME_HEADER, requestFrame } from './etcd-frames.js';
+import type { ClientLibrary } from './library-calls.js';
 
 // Clients of HTTP and gRPC that do as little as they can, so that the servers show. The user of a URL is its bearer token.
 

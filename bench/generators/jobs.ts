@@ -1,8 +1,9 @@
 import type { CpuTimes } from '../usage.js';
-import type { LibraryName } from './client-libraries.js';
 import type { Percentiles } from './histogram.js';
 import type { Load } from './load.js';
 import type { Operation } from './request-pool.js';
+
+export type LibraryName = 'memdb' | 'ioredis' | 'etcd3' | 'http' | 'grpc';
 
 /** Credentials of a MemDB client connection. */
 export interface Credentials {
