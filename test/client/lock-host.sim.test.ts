@@ -49,6 +49,27 @@ test('calls that join one without a line get the lock after it, in their order',
     }
   }));
 
+test('a thousand locks take turns at slow nodes, and hold up no renewal, try or time limit', (t) =>
+  withClient({}, async (db, cluster) => {
+    const held = await db.lock('held', { leaseMs: 5000 });
+    for (const name of cluster.names) cluster.world.network.link(name, 'client').detour(700);
+    let granted = 0;
+    const burst = Array.from({ length: 1000 }, async (_, at) => {
+      await using _lock = await db.lock(`burst:${at}`);
+      granted++;
+    });
+    const impatient = failureOf(db.lock('impatient', { timeoutMs: 1000 }));
+    t.truthy(await db.tryLock('tried'));
+    t.regex(await impatient, /^timeout not-applied/);
+    await pass(cluster, 10_000);
+    t.true(held.isHeld());
+    t.true(granted > 64 && granted < 200, `${granted} granted`);
+    cluster.world.network.heal();
+    const healedMs = cluster.world.nowMs;
+    await Promise.all(burst);
+    t.true(cluster.world.nowMs - healedMs < 3000, 'the limit has not grown again');
+  }));
+
 test('the script and the edits of a node make the same lines, also in turns', (t) =>
   withClient({ nodes: 1 }, async (db) => {
     const random = new SimRandom(1);

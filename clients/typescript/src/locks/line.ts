@@ -5,6 +5,7 @@ import { Alarm } from '../connection/alarm.js';
 import type { ClientPorts } from '../ports.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import { editLine, type LineVersion } from './edit-line.js';
+import type { Joiner, JoinGate } from './join-gate.js';
 import { LineView, type Sighting } from './line-view.js';
 import { watchLine } from './line-watch.js';
 import { type Party, Plan, type Wish } from './plan.js';
@@ -16,14 +17,21 @@ const PAUSE_MS_PER_PLACE = 1;
 /** These errors say only that a reply was lost. Edits may be repeated, so the next attempt tells. */
 const LOST_REPLY_CODES: ReadonlySet<string> = new Set(['operation-forgotten', 'aborted', 'connection-lost']);
 
+export interface LineContext {
+  readonly calls: Calls;
+  readonly ports: ClientPorts;
+  readonly gate: JoinGate;
+}
+
 /**
  * All that one client does about one lock. Its parties share a view of the key, a watch, and one request at a time. So
  * their edits keep their order, and a burst of them is one operation.
  */
-export class Line {
+export class Line implements Joiner {
   readonly view: LineView;
   readonly #ports: ClientPorts;
   readonly #calls: Calls;
+  readonly #gate: JoinGate;
   readonly #key: Uint8Array;
   readonly #onIdle: () => void;
   readonly #parties: Set<Party> = new Set();
@@ -32,6 +40,8 @@ export class Line {
   #isReviewPlanned = false;
   #isSending = false;
   #isClosed = false;
+  /** Whether the gate has given it a place that no request uses yet. */
+  #isAdmitted = false;
   #failures = 0;
   #retryMs = 0;
   #watch: AbortController | undefined;
@@ -42,10 +52,11 @@ export class Line {
   #watchedCounter = -1;
 
   /** `onIdle` is called when it has no party and does nothing; it must not be used afterwards. */
-  constructor(calls: Calls, ports: ClientPorts, key: Uint8Array, earlier: Sighting | undefined, onIdle: () => void) {
+  constructor({ calls, ports, gate }: LineContext, key: Uint8Array, earlier: Sighting | undefined, onIdle: () => void) {
     this.#ports = ports;
     this.view = new LineView(ports.clock, earlier);
     this.#calls = calls;
+    this.#gate = gate;
     this.#key = key;
     this.#onIdle = onIdle;
     this.#alarm = new Alarm(ports.timers);
@@ -62,6 +73,11 @@ export class Line {
     this.#planReview();
   }
 
+  onAdmitted(): void {
+    this.#isAdmitted = true;
+    this.#planReview();
+  }
+
   /** Awaits a request for these wishes that was sent before the line was opened. */
   takeOver(request: Promise<LineVersion>, wishes: readonly Wish[]): void {
     void this.#await(request, wishes);
@@ -74,7 +90,7 @@ export class Line {
     this.#watch?.abort();
     for (const party of this.#parties) party.onClientClosed();
     const plan = this.#makePlan();
-    if (plan.wishes.length !== 0) this.#send(plan);
+    this.#send(plan, false);
   }
 
   #planReview(): void {
@@ -99,8 +115,10 @@ export class Line {
     if (isWatched) this.#watchedMs = plan.nowMs;
     if (isWatched) this.#watch ??= this.#startWatch();
     else if (this.#watch !== undefined && plan.isDue(this.#watchedMs + WATCH_LINGER_MS)) this.#stopWatch();
-    const hasWork = plan.wishes.length !== 0 || (isWatched && this.#isInDoubt);
-    if (hasWork && !this.#isSending && plan.isDue(this.#retryMs)) this.#send(plan);
+    const mustRead = isWatched && this.#isInDoubt;
+    if (!plan.wishes.some(joins)) this.#leaveGate();
+    const hasWork = plan.wishes.length !== 0 || mustRead;
+    if (hasWork && !this.#isSending && plan.isDue(this.#retryMs)) this.#send(plan, mustRead);
     if (plan.wakeMs === Number.POSITIVE_INFINITY) this.#alarm.stop();
     else this.#alarm.start(Math.min(Math.ceil(plan.wakeMs - plan.nowMs), TIMER_DELAY_MS_MAX), this.#review);
     if (this.#parties.size !== 0 || this.#watch !== undefined || this.#isSending) return;
@@ -109,11 +127,25 @@ export class Line {
   };
 
   /** A new ticket may be refused for its size. That must not fail the others, so after a failure they go first. */
-  #send({ wishes, shortestLeaseMs }: Plan): void {
+  #send({ wishes, shortestLeaseMs, nowMs }: Plan, mustRead: boolean): void {
     const others = wishes.filter((wish) => !addsTicket(wish));
-    const sent = this.#failures !== 0 && others.length !== 0 ? others : wishes;
+    const due = this.#failures !== 0 && others.length !== 0 ? others : wishes;
+    const isJoin = due.some(joins) && (this.#isAdmitted || this.#gate.take(this));
+    const sent = isJoin ? due : due.filter((wish) => !joins(wish));
+    if (sent.length === 0 && !mustRead) return;
     const edits = sent.flatMap(({ edit }) => edit ?? []);
-    void this.#await(editLine(this.#calls, this.#key, edits, limitOfRequest(this.#calls, shortestLeaseMs)), sent);
+    const limit = limitOfRequest(this.#calls, shortestLeaseMs);
+    const request = editLine(this.#calls, this.#key, edits, limit);
+    void this.#await(request, sent);
+    if (!isJoin) return;
+    this.#isAdmitted = false;
+    this.#gate.freeAfter(request, nowMs, limit.timeoutMs);
+  }
+
+  #leaveGate(): void {
+    this.#gate.cancel(this);
+    if (this.#isAdmitted) this.#gate.free();
+    this.#isAdmitted = false;
   }
 
   async #await(request: Promise<LineVersion>, sent: readonly Wish[]): Promise<void> {
@@ -178,6 +210,10 @@ export class Line {
 /** A request must leave time to renew such a lease after it has hung. */
 export function limitOfRequest(calls: Calls, leaseMs: number): { readonly timeoutMs: number } {
   return { timeoutMs: Math.min(calls.timeoutOf(undefined), Math.ceil(leaseMs / 2)) };
+}
+
+function joins({ edit }: Wish): boolean {
+  return edit?.verb === 'join';
 }
 
 function addsTicket({ edit }: Wish): boolean {

@@ -1,10 +1,9 @@
 import { byteText, lockTag } from '@memdb/protocol';
-import type { Calls } from '../calls/calls.js';
 import type { ClientPorts } from '../ports.js';
 import { closedError } from '../request/failures.js';
 import { editLine, type LineVersion } from './edit-line.js';
 import { leave } from './leaver.js';
-import { type Line, limitOfRequest } from './line.js';
+import { type Line, type LineContext, limitOfRequest } from './line.js';
 import { LineView } from './line-view.js';
 import type { Host, Party } from './plan.js';
 import type { Edit, Ticket } from './tickets.js';
@@ -12,9 +11,7 @@ import type { Waiter } from './waiter.js';
 import type { WaiterReports } from './waiter-reports.js';
 
 /** What the hosts of one client share. Locks are named by the `byteText` of their keys. */
-export interface LockTable {
-  readonly calls: Calls;
-  readonly ports: ClientPorts;
+export interface LockTable extends LineContext {
   readonly reports: WaiterReports;
   readonly lines: ReadonlyMap<string, Line>;
   /** The calls that use their locks without a line. */
@@ -73,7 +70,7 @@ export class LockHost implements Host {
     }
   }
 
-  /** Call it only if the lock has no line, and no other call. */
+  /** Call it only if the lock has no line, and no other call. A call that joins needs a place at the gate. */
   enterAlone(waiter: Waiter): void {
     const { edit } = waiter.entry;
     this.#isAlone = true;
@@ -114,8 +111,10 @@ export class LockHost implements Host {
   }
 
   #send(edit: Edit): Promise<LineVersion> {
-    const { calls } = this.#table;
-    this.#request = editLine(calls, this.key, [edit], limitOfRequest(calls, edit.ticket.leaseMs));
+    const { calls, gate, ports } = this.#table;
+    const limit = limitOfRequest(calls, edit.ticket.leaseMs);
+    this.#request = editLine(calls, this.key, [edit], limit);
+    if (edit.verb === 'join') gate.freeAfter(this.#request, ports.clock.monotonicMs(), limit.timeoutMs);
     return this.#request;
   }
 

@@ -9,6 +9,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { CasOptions, Key, LockOptions, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
+import { JoinGate } from './join-gate.js';
 import { Line } from './line.js';
 import type { Sighting } from './line-view.js';
 import type { Lock } from './lock.js';
@@ -30,6 +31,7 @@ export class Locks implements LockTable {
   readonly calls: Calls;
   readonly ports: ClientPorts;
   readonly reports: WaiterReports;
+  readonly gate: JoinGate;
   readonly lines: Map<string, Line> = new Map();
   readonly loners: Map<string, LockHost> = new Map();
   readonly #alarm: Alarm;
@@ -40,6 +42,7 @@ export class Locks implements LockTable {
 
   constructor(calls: Calls, dispatcher: Dispatcher, ports: ClientPorts) {
     this.reports = new WaiterReports(dispatcher, ports);
+    this.gate = new JoinGate(ports.clock);
     this.#alarm = new Alarm(ports.timers);
     this.calls = calls;
     this.ports = ports;
@@ -92,7 +95,8 @@ export class Locks implements LockTable {
       const host = this.#hostOf(name);
       const waiter = new Waiter(host, { leaseMs, timeoutMs, retriesMs, signal, value, queues }, resolve, reject);
       onWaiter?.(waiter);
-      if (this.lines.has(host.name) || this.loners.has(host.name)) host.add(waiter);
+      const isInUse = this.lines.has(host.name) || this.loners.has(host.name);
+      if (isInUse || (queues && !this.gate.take())) host.add(waiter);
       else {
         host.enterAlone(waiter);
         this.#openLinesWithin(Math.min(timeoutMs, Math.floor(leaseMs * ALONE_SHARE)));
@@ -131,7 +135,7 @@ export class Locks implements LockTable {
 
   #openLine(key: Uint8Array, text: string): Line {
     const sightings = this.#sightings;
-    const line = new Line(this.calls, this.ports, key, sightings.get(text), () => {
+    const line = new Line(this, key, sightings.get(text), () => {
       this.lines.delete(text);
       if (line.view.first !== undefined) sightings.set(text, line.view.first);
       if (sightings.size > SIGHTINGS_MAX) sightings.delete(sightings.keys().next().value as string);

@@ -21,6 +21,7 @@ final class Engine {
   final Session session;
   final Counts counts = new Counts();
   final Patience patience = new Patience();
+  final JoinGate joinGate = new JoinGate();
   final Dispatcher dispatcher;
   final Connections connections;
   /** Every connection that has not ended. */

@@ -39,6 +39,8 @@ final class LockLine {
   private Watch watch;
   private boolean isOutdated;
   private boolean isSending;
+  /** Whether the gate has given it a place that no request uses yet. */
+  private boolean isAdmitted;
   private int failures;
   private double retryMs;
   private double reportedMs;
@@ -58,6 +60,11 @@ final class LockLine {
 
   void remove(Party party) {
     parties.remove(party);
+    timer.after(0);
+  }
+
+  void onAdmitted() {
+    isAdmitted = true;
     timer.after(0);
   }
 
@@ -81,10 +88,17 @@ final class LockLine {
     if (watchers.isEmpty()) stopWatch();
     else outwaitFirst(plan);
     if (!plan.reported.isEmpty()) report(plan);
-    boolean hasWork = !plan.wishes.isEmpty() || isOutdated && !watchers.isEmpty();
-    if (hasWork && !isSending && plan.isDue(retryMs)) send(plan);
+    if (plan.wishes.stream().noneMatch(LockPlan.Wish::joins)) leaveGate();
+    boolean mustRead = isOutdated && !watchers.isEmpty();
+    if ((mustRead || !plan.wishes.isEmpty()) && !isSending && plan.isDue(retryMs)) send(plan, mustRead);
     if (parties.isEmpty() && !isSending) engine.onLockUnused(key);
     else timer.after(plan.wakeMs - plan.nowMs);
+  }
+
+  private void leaveGate() {
+    engine.joinGate.cancel(this);
+    if (isAdmitted) engine.joinGate.free();
+    isAdmitted = false;
   }
 
   /** Watches the key, and evicts the first ticket once its holder knows that its lease has ended. */
@@ -111,9 +125,13 @@ final class LockLine {
   }
 
   /** A new ticket may be refused for its size. That must not fail the others, so after a failure they go first. */
-  private void send(LockPlan plan) {
+  private void send(LockPlan plan, boolean mustRead) {
     List<LockPlan.Wish> others = plan.wishes.stream().filter(wish -> !wish.addsTicket()).toList();
-    List<LockPlan.Wish> sent = failures > 0 && !others.isEmpty() ? others : plan.wishes;
+    List<LockPlan.Wish> due = failures > 0 && !others.isEmpty() ? others : plan.wishes;
+    boolean isJoin = due.stream().anyMatch(LockPlan.Wish::joins) && (isAdmitted || engine.joinGate.take(this));
+    List<LockPlan.Wish> sent = isJoin ? due : due.stream().filter(wish -> !wish.joins()).toList();
+    if (sent.isEmpty() && !mustRead) return;
+    if (isJoin) isAdmitted = false;
     long timeoutMs = Math.min(engine.settings.timeoutMs(), plan.shortestLeaseMs / 2);
     List<LockRequests.Edit> edits = sent.stream().map(LockPlan.Wish::edit).toList();
     SerialCall<Optional<LockRequests.View>> call =
@@ -121,9 +139,13 @@ final class LockLine {
     call.isUrgent = true;
     isSending = true;
     isOutdated = false;
-    call.startInside(
-        reply -> reply.ifPresentOrElse(next -> onReply(sent, next), () -> onFailure(sent, noLock())),
-        error -> onFailure(sent, error.code() == ErrorCode.WRONG_TYPE ? noLock() : error));
+    call.startInside(reply -> {
+      if (isJoin) engine.joinGate.onAnswer((engine.loop.realMs() - plan.nowMs) / timeoutMs);
+      reply.ifPresentOrElse(next -> onReply(sent, next), () -> onFailure(sent, noLock()));
+    }, error -> {
+      if (isJoin) engine.joinGate.onFailure(error);
+      onFailure(sent, error.code() == ErrorCode.WRONG_TYPE ? noLock() : error);
+    });
   }
 
   private void onReply(List<LockPlan.Wish> sent, LockRequests.View next) {

@@ -7,8 +7,12 @@ import java.util.List;
 final class LockPlan {
   /** {@code done} runs when the line's view shows the outcome of the edit. */
   record Wish(LockLine.Party party, LockRequests.Edit edit, Runnable done) {
+    boolean joins() {
+      return edit.verb() == LockRequests.Verb.JOIN;
+    }
+
     boolean addsTicket() {
-      return edit.verb() == LockRequests.Verb.JOIN || edit.verb() == LockRequests.Verb.TAKE;
+      return joins() || edit.verb() == LockRequests.Verb.TAKE;
     }
   }
 

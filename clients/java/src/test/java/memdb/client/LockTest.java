@@ -5,8 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** The timing of locks, on a frozen clock. ClusterTest runs them on real nodes. */
@@ -90,6 +92,19 @@ class LockTest extends WithFakeNodes {
       return trying.isCompletedExceptionally();
     });
     assertFalse(waiting.isDone());
+  }
+
+  @Test
+  void joinsOfManyLocksTakeTurnsWhileAReleasePassesThem() {
+    connect(1);
+    FencedLock held = take();
+    for (int lock = 0; lock < 100; lock++) async.lock("burst:" + lock);
+    List<FakeNode.Asked> joins = Stream.generate(() -> edit("join")).limit(64).toList();
+    held.closeAsync();
+    edit("leave");
+    grant(joins.get(0));
+    edit("join");
+    edit("join");
   }
 
   private FencedLock take() {
