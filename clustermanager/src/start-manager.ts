@@ -17,6 +17,7 @@ import { AuditLog } from './events/audit-log.js';
 import { EventLog } from './events/event-log.js';
 import { logUnexpectedErrors, reportUnexpected } from './events/unexpected-errors.js';
 import { createCalls } from './grpc/calls.js';
+import { createUnaryCalls } from './grpc/unary-calls.js';
 import { SESSION_READ_TIMEOUT_MS } from './limits.js';
 import { LiveFeed } from './live/live-feed.js';
 import type { ManagerAccess, ManagerOptions } from './options.js';
@@ -152,7 +153,8 @@ export async function startManager(options: ManagerOptions, world: World = realW
 
 async function startGrpc({ grpcListen, tls }: ManagerOptions, context: DataContext): Promise<GrpcListener | undefined> {
   if (grpcListen === undefined) return undefined;
-  const listener = new GrpcListener({ tls, calls: createCalls(context), onUnexpectedError: reportUnexpected });
+  const [calls, unaryCalls] = [createCalls(context), createUnaryCalls(context)];
+  const listener = new GrpcListener({ tls, calls, unaryCalls, onUnexpectedError: reportUnexpected });
   await listener.listen(grpcListen);
   return listener;
 }

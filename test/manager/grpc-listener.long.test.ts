@@ -204,6 +204,29 @@ test('a gRPC call is closed if its upload stalls, its response is not read, or i
   t.deepEqual([stalled.rstCode, unread.rstCode], [constants.NGHTTP2_CANCEL, constants.NGHTTP2_CANCEL]);
 });
 
+test('plain gRPC refuses a malformed request, and runs none that was cancelled before its end', async (t) => {
+  const stored: string[] = [];
+  const { port, listener } = await grpcServer(t, { set: async (name: Buffer) => void stored.push(`${name}`) });
+  const session = connect(`http://127.0.0.1:${port}`);
+  t.teardown(() => session.destroy());
+  const headers = { ':method': 'POST', ':path': '/memdb.v1.KeyValue/Set', 'content-type': 'application/grpc' };
+  const begin = (more = {}): ClientHttp2Stream =>
+    session.request({ ...headers, authorization: `Bearer ${DATA_TOKEN}`, ...more }).on('error', () => {});
+  const statusOf = async (body: number[], more = {}): Promise<number> =>
+    Number((await once(begin(more).end(Buffer.from(body)).resume(), 'trailers'))[0]['grpc-status']);
+  const whole = [0, 0, 0, 0, 3, 10, 1, 107];
+  const cancelled = begin();
+  cancelled.write(Buffer.from([...whole.slice(0, -1), 99]));
+  const [compressed, malformed] = [[1, ...whole.slice(1)], whole.with(6, 9)];
+  for (const body of [[], whole.slice(0, -1), [...whole, ...whole], compressed, malformed])
+    t.is(await statusOf(body), Code.InvalidArgument, `${body}`);
+  t.is(await statusOf(whole, { 'grpc-timeout': 'soon' }), Code.InvalidArgument);
+  cancelled.destroy(new Error('cancelled'));
+  t.is(await statusOf(whole), 0);
+  await listener.close();
+  t.deepEqual(stored, ['k']);
+});
+
 test('the gRPC port with TLS serves all protocols over HTTP/2 and 1.1, and reloads its certificate', async (t) => {
   const [first, second] = [await makeTlsPair('first'), await makeTlsPair('second')];
   if (first === undefined || second === undefined) {

@@ -40,7 +40,12 @@ test.serial('an unexpected error outside a gRPC method ends its call, and is rep
   const reported: unknown[] = [];
   const error = new TypeError(PLANTED);
   const calls = new Map([['/a', () => Promise.reject(error)]]);
-  const listener = new GrpcListener({ tls: undefined, calls, onUnexpectedError: (one) => void reported.push(one) });
+  const listener = new GrpcListener({
+    tls: undefined,
+    calls,
+    unaryCalls: new Map(),
+    onUnexpectedError: (one) => void reported.push(one),
+  });
   await listener.listen({ host: '127.0.0.1', port: 0 });
   const session = connect(`http://127.0.0.1:${listener.address?.port}`);
   t.teardown(() => listener.close());

@@ -5,12 +5,15 @@ import type { Exchange } from '../platform/exchange.js';
 /** The sender of a gRPC call. */
 export interface Caller {
   /** Whom the bearer token stands for; undefined until it is checked. */
-  principal: Principal | undefined;
+  readonly principal: Principal | undefined;
   /** The bearer token that the caller sent. */
   readonly token: string | undefined;
   /** The call's HTTP response. Memory reserved for the call is released when it closes. */
   readonly exchange: Exchange | undefined;
 }
+
+/** What a unary method may use of its call. */
+export type CallContext = Pick<HandlerContext, 'values' | 'timeoutMs'>;
 
 export const callerKey: ContextKey<Caller> = createContextKey<Caller>({
   principal: undefined,

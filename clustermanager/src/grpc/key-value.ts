@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { durationFromMs, timestampFromDate } from '@bufbuild/protobuf/wkt';
-import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
+import type { ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, ReplicaResponse, Stamp } from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
 import { addToValue } from '../data/add.js';
@@ -19,7 +19,7 @@ import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
 import { senderOf } from '../requests/idempotency.js';
 import { badRequest, batchProblemOf, dataProblemOf, type Problem } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
-import { callerKey, principalOfCall } from './caller.js';
+import { type CallContext, callerKey, principalOfCall } from './caller.js';
 import { failureOf, problemToGrpcError } from './failures.js';
 import type {
   AddToCounterRequest,
@@ -44,9 +44,9 @@ import { watchCall } from './watch.js';
 
 /** Implements the gRPC `KeyValue` service. Each method maps to an operation of MemDB's client. */
 export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
-  const keysOf = (call: HandlerContext, space: Uint8Array | undefined): Promise<DataKeys> =>
+  const keysOf = (call: CallContext, space: Uint8Array | undefined): Promise<DataKeys> =>
     getDataKeys(context, { principal: principalOfCall(call), space });
-  const rangeCallerOf = (call: HandlerContext, space?: Uint8Array): RangeCaller => ({
+  const rangeCallerOf = (call: CallContext, space?: Uint8Array): RangeCaller => ({
     principal: principalOfCall(call),
     space,
     exchange: call.values.get(callerKey).exchange,
@@ -55,7 +55,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
   const get = async (
     key: Uint8Array,
     { consistency, space }: Pick<GetRequest, 'consistency' | 'space'>,
-    call: HandlerContext,
+    call: CallContext,
   ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
     const options = { consistency: levelOf(consistency), ...timeoutOf(call) };
     const { bytes, stamp, expiresAt } = await (await keysOf(call, space)).getVersion(key, options);
@@ -68,7 +68,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
   };
   const set = async (
     { key, value, ttl, expiresAt, consistency, space }: SetRequest,
-    call: HandlerContext,
+    call: CallContext,
   ): Promise<void> => {
     const asked = requestedExpiryOf({ ttl, expiresAt });
     const options = { consistency: levelOf(consistency), ...timeoutOf(call), ...lifetimeOf(asked, context.world) };
@@ -198,7 +198,7 @@ async function settleBatch<Value>(
 async function add(
   context: DataContext,
   { key, amount = 1n, idempotencyKey, space }: AddRequest,
-  call: HandlerContext,
+  call: CallContext,
 ): Promise<{ readonly sum: bigint }> {
   const place = space === undefined ? '' : `In ${Buffer.from(space).toString('hex')} `;
   const request = createHash('sha256').update(`${place}Add ${amount} `).update(key).digest('base64');
@@ -211,7 +211,7 @@ async function add(
 async function addCounted(
   context: DataContext,
   given: AddToCounterRequest,
-  call: HandlerContext,
+  call: CallContext,
 ): Promise<{ readonly sum?: bigint }> {
   const { name, amount = 1n, idempotencyKey } = given;
   const terms = { consistency: levelOf(given.consistency), ...requestedExpiryOf(given) };
@@ -228,7 +228,7 @@ async function addCounted(
 async function tryAdd(
   context: DataContext,
   given: TryAddToCounterRequest,
-  call: HandlerContext,
+  call: CallContext,
 ): Promise<MessageInitShape<typeof TryAddToCounterResponseSchema>> {
   const { name, amount = 1n, max, idempotencyKey } = given;
   if (max === undefined) throw badRequest('max is required: the most that the counter may reach.');
@@ -251,7 +251,7 @@ async function tryAdd(
 /** Returns the body of the answer. With an idempotency key, that may be the answer to an earlier call with the same `request`. */
 async function runOnce(
   context: DataContext,
-  call: HandlerContext,
+  call: CallContext,
   idempotencyKey: string,
   request: string,
   run: SendAdd,
@@ -266,7 +266,7 @@ async function runOnce(
 async function quorumGet(
   context: DataContext,
   { key, required }: QuorumGetRequest,
-  call: HandlerContext,
+  call: CallContext,
 ): Promise<MessageInitShape<typeof QuorumGetResponseSchema>> {
   const replies = required.case === 'replies' ? required.value : required.value ? 'all' : 'quorum';
   const result = await (await getDataClient(context, principalOfCall(call))).quorumGet(key, {
@@ -296,7 +296,7 @@ function requestedExpiryOf({ ttl, expiresAt }: Pick<SetRequest, 'ttl' | 'expires
 }
 
 /** The caller's deadline, as a timeout for the operation. */
-function timeoutOf(call: HandlerContext): OperationOptions {
+function timeoutOf(call: CallContext): OperationOptions {
   const leftMs = call.timeoutMs();
   return leftMs === undefined ? {} : { timeoutMs: Math.max(1, Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX)) };
 }

@@ -9,7 +9,9 @@ import { normalizeJsonTimeField } from './times.js';
 // Validates requests before Connect decodes them, since decoding can inflate short entries a hundredfold.
 
 /** Size of the prefix (a flag byte and a length) before each message, in all protocols except unary Connect. */
-const ENVELOPE_BYTES = 5;
+export const ENVELOPE_BYTES = 5;
+/** Unknown fields are skipped, since each would be kept as an object. */
+export const READ_OPTIONS = { readUnknownFields: false };
 
 /** Decodes JSON request bodies for the Connect RPC library, with the same limits and checks as the HTTP routes. */
 export const jsonDecoder = {

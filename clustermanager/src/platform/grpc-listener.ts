@@ -20,7 +20,7 @@ import {
   REQUEST_TIMEOUT_MS,
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
-import type { Call } from './exchange.js';
+import type { Call, CallRequest, UnaryCall } from './exchange.js';
 import { bind } from './http-listener.js';
 import { ServerDrain } from './server-drain.js';
 import { UploadWatchdog } from './upload-watchdog.js';
@@ -28,10 +28,14 @@ import { UploadWatchdog } from './upload-watchdog.js';
 /** Node.js's memory limit for one HTTP/2 session. It is set high, so that the manager's own budget applies first. */
 const SESSION_MEGABYTES_MAX = 1000;
 
+const PLAIN_GRPC = /^application\/grpc(?:\+proto)?$/;
+
 export interface GrpcListenerOptions {
   readonly tls: ManagerOptions['tls'];
   /** The handler of each gRPC method, by URL path. */
   readonly calls: ReadonlyMap<string, Call>;
+  /** Those that serve their methods instead, if a call comes in plain gRPC without compression. */
+  readonly unaryCalls: ReadonlyMap<string, UnaryCall>;
   /** Called before the call of such an error is ended. */
   readonly onUnexpectedError: (error: unknown) => void;
 }
@@ -42,6 +46,7 @@ export interface GrpcListenerOptions {
  */
 export class GrpcListener {
   readonly #calls: ReadonlyMap<string, Call>;
+  readonly #unaryCalls: ReadonlyMap<string, UnaryCall>;
   readonly #onUnexpectedError: (error: unknown) => void;
   readonly #server: Http2Server | Http2SecureServer;
   readonly #uploadWatchdog: UploadWatchdog = new UploadWatchdog();
@@ -49,9 +54,10 @@ export class GrpcListener {
   readonly #drain: ServerDrain;
   #address: Address | undefined;
 
-  constructor({ tls, calls, onUnexpectedError }: GrpcListenerOptions) {
+  constructor({ tls, calls, unaryCalls, onUnexpectedError }: GrpcListenerOptions) {
     this.#onUnexpectedError = onUnexpectedError;
     this.#calls = calls;
+    this.#unaryCalls = unaryCalls;
     const maxSessionMemory = SESSION_MEGABYTES_MAX;
     const settings = {
       maxConcurrentStreams: GRPC_CALLS_MAX,
@@ -110,7 +116,9 @@ export class GrpcListener {
     if (request.httpVersionMajor === 1) this.#uploadWatchdog.begin(request as never);
     else closeWhenStalled(request, response);
     const call = this.#calls.get(request.url);
+    const unaryCall = isPlainGrpc(request) ? this.#unaryCalls.get(request.url) : undefined;
     try {
+      if (unaryCall !== undefined) return await this.#drain.track(answerUnary(unaryCall, request, response));
       if (call === undefined) {
         // gRPC clients report this as `UNIMPLEMENTED`.
         response.writeHead(404).end();
@@ -135,6 +143,38 @@ export class GrpcListener {
       return undefined;
     }
   }
+}
+
+function isPlainGrpc({ httpVersionMajor, method, headers }: Http2ServerRequest): boolean {
+  const { 'content-type': type = '', 'grpc-encoding': encoding = 'identity' } = headers;
+  return httpVersionMajor === 2 && method === 'POST' && PLAIN_GRPC.test(type) && encoding === 'identity';
+}
+
+/** Hot path. */
+async function answerUnary(call: UnaryCall, request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
+  const { authorization, 'content-type': contentType = '', 'grpc-timeout': timeout } = request.headers;
+  const read: CallRequest['read'] = (take) => readBody(request, take);
+  const { reply, trailers } = await call({ authorization, contentType, exchange: response, read }, timeout as string);
+  response.setHeader('content-type', contentType);
+  response.addTrailers(trailers);
+  if (reply === undefined) response.end();
+  else response.end(reply);
+}
+
+function readBody(request: Http2ServerRequest, take: (piece: Uint8Array) => void): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    if (request.aborted) return resolve(false);
+    const onData = (piece: Buffer): void => {
+      try {
+        take(piece);
+      } catch (error) {
+        request.off('data', onData).pause();
+        reject(error);
+      }
+    };
+    // The body also ends when its stream is reset.
+    request.on('data', onData).on('end', () => resolve(!request.aborted));
+  });
 }
 
 /** Ends a call whose request has stalled, or whose response is not being read. */
