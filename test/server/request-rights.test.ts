@@ -141,7 +141,7 @@ const ROWS: readonly Row[] = [
     (name) => encodeBoundedAdd({ name, amount: 1n, max: 5n, ttlMs: 0, expiresAtMs: 0, id: newId(), isRepeated: false }),
   ],
   ['counterDelete', 'write counter', (name) => encodeCounterAdd(Consistency.quorum, name, 0n)],
-  ['counterSurvey', 'read counter', (name) => encodeCounterGet(Consistency.quorum, name)],
+  ['counterSurvey', 'write counter', (name) => encodeCounterGet(Consistency.quorum, name)],
   ['counterParts', 'read counter', (name) => encodeCounterGet(Consistency.quorum, name)],
   [
     'databaseChanges',
