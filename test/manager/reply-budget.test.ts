@@ -5,6 +5,7 @@ import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
 import { reportUnexpected } from '@memdb/clustermanager/parts/events/unexpected-errors.js';
+import { createCalls } from '@memdb/clustermanager/parts/grpc/calls.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import { createUnaryCalls } from '@memdb/clustermanager/parts/grpc/unary-calls.js';
 import {
@@ -43,7 +44,15 @@ async function serve(t: ExecutionContext, client: object) {
   const grpc = new GrpcListener({
     onUnexpectedError: reportUnexpected,
     tls: undefined,
-    calls: new Map(),
+    calls: new Map(
+      [...createCalls(app.data)].map(([path, call]) => [
+        path,
+        (asked, exchange) => {
+          exchanges.emit('begun', exchange);
+          return call(asked, exchange);
+        },
+      ]),
+    ),
     unaryCalls: new Map(
       [...createUnaryCalls(app.data)].map(([path, call]) => [
         path,

@@ -155,8 +155,8 @@ async function answerUnary(call: UnaryCall, request: Http2ServerRequest, respons
   const { authorization, 'content-type': contentType = '', 'grpc-timeout': timeout } = request.headers;
   const read: CallRequest['read'] = (take) => readBody(request, take);
   const { reply, trailers } = await call({ authorization, contentType, exchange: response, read }, timeout as string);
-  response.setHeader('content-type', contentType);
-  response.addTrailers(trailers);
+  // Without this call, a response that has no body would end before its trailers.
+  response.writeHead(200, { 'content-type': contentType }).addTrailers(trailers);
   if (reply === undefined) response.end();
   else response.end(reply);
 }
@@ -168,7 +168,8 @@ function readBody(request: Http2ServerRequest, take: (piece: Uint8Array) => void
       try {
         take(piece);
       } catch (error) {
-        request.off('data', onData).pause();
+        // The rest is dropped as it arrives.
+        request.off('data', onData);
         reject(error);
       }
     };
