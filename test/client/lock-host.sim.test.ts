@@ -59,7 +59,10 @@ test('a thousand locks take turns at slow nodes, and hold up no renewal, try or 
       granted++;
     });
     const impatient = failureOf(db.lock('impatient', { timeoutMs: 1000 }));
-    t.truthy(await db.tryLock('tried'));
+    t.deepEqual(
+      (await Promise.all(['tried', 'burst:999'].map((name) => db.tryLock(name, { timeoutMs: 8000 })))).map(Boolean),
+      [true, false],
+    );
     t.regex(await impatient, /^timeout not-applied/);
     await pass(cluster, 10_000);
     t.true(held.isHeld());
@@ -68,6 +71,17 @@ test('a thousand locks take turns at slow nodes, and hold up no renewal, try or 
     const healedMs = cluster.world.nowMs;
     await Promise.all(burst);
     t.true(cluster.world.nowMs - healedMs < 3000, 'the limit has not grown again');
+  }));
+
+test('waits that end before their joins were sent send nothing', (t) =>
+  withClient({}, async (db, cluster) => {
+    const stopper = new AbortController();
+    const before = db.stats.operations;
+    const waits = Array.from({ length: 1000 }, (_, at) => failureOf(db.lock(`${at}`, { signal: stopper.signal })));
+    stopper.abort();
+    await Promise.all(waits);
+    await pass(cluster, 1000);
+    t.is(db.stats.operations - before, 2 * 64);
   }));
 
 test('the script and the edits of a node make the same lines, also in turns', (t) =>

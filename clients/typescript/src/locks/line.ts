@@ -130,14 +130,18 @@ export class Line implements Joiner {
   #send({ wishes, shortestLeaseMs, nowMs }: Plan, mustRead: boolean): void {
     const others = wishes.filter((wish) => !addsTicket(wish));
     const due = this.#failures !== 0 && others.length !== 0 ? others : wishes;
-    const isJoin = due.some(joins) && (this.#isAdmitted || this.#gate.take(this));
-    const sent = isJoin ? due : due.filter((wish) => !joins(wish));
+    // A try does not wait at the gate, and must not pass the joins before it.
+    const isGated = due.some(joins) && !due.some(({ edit }) => edit?.verb === 'take');
+    if (!isGated) this.#leaveGate();
+    const hasPlace = isGated && (this.#isAdmitted || this.#gate.take(this));
+    const sent = isGated && !hasPlace ? others : due;
     if (sent.length === 0 && !mustRead) return;
+    for (const { party } of sent) party.onSent?.();
     const edits = sent.flatMap(({ edit }) => edit ?? []);
     const limit = limitOfRequest(this.#calls, shortestLeaseMs);
     const request = editLine(this.#calls, this.#key, edits, limit);
     void this.#await(request, sent);
-    if (!isJoin) return;
+    if (!hasPlace) return;
     this.#isAdmitted = false;
     this.#gate.freeAfter(request, nowMs, limit.timeoutMs);
   }

@@ -76,6 +76,7 @@ export class LockHost implements Host {
     this.#isAlone = true;
     this.#table.loners.set(this.name, this);
     this.#party = this.#waiter = waiter;
+    waiter.onSent();
     this.#send(edit).then(
       (version) => {
         if (!this.#isAlone) return;

@@ -8,6 +8,8 @@ import type { WaiterReports } from './waiter-reports.js';
 export interface Party {
   /** Acts on what the view shows now, and tells the plan what it needs. It is called after every event. */
   review(plan: Plan): void;
+  /** One of its wishes is on its way. */
+  onSent?(): void;
   /** A request has failed that it needed. Unless the error is final, it will be asked again what to send. */
   onFailure(error: MemDbError, isFinal: boolean): void;
   onClientClosed(): void;

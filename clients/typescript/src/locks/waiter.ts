@@ -29,6 +29,8 @@ export class Waiter implements Party {
   #lease: Lease;
   /** `outside`: the line was not empty when it tried to take the lock. */
   #state: 'new' | 'inside' | 'outside' | 'ended' = 'new';
+  /** Whether a ticket of its may be in the line. */
+  #isSent = false;
   /** When it gives up a turn for which its renewals get no timely answer. They would keep the others waiting for ever. */
   #turnEndMs: number = Number.POSITIVE_INFINITY;
 
@@ -88,6 +90,10 @@ export class Waiter implements Party {
     else if (this.#end()) this.#resolve(undefined);
   }
 
+  onSent(): void {
+    this.#isSent = true;
+  }
+
   onFailure(error: MemDbError, isFinal: boolean): void {
     this.#patience.onFailure(error, isFinal);
   }
@@ -122,7 +128,7 @@ export class Waiter implements Party {
 
   #giveUp(error: MemDbError): void {
     if (!this.#end()) return;
-    void this.#host.leave(this.#lease.ticket);
+    if (this.#isSent) void this.#host.leave(this.#lease.ticket);
     this.#reject(error);
   }
 

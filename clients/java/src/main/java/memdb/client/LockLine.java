@@ -17,6 +17,9 @@ final class LockLine {
     /** Acts on the view, and tells the plan what it needs. */
     void review(LockPlan plan);
 
+    /** One of its wishes is on its way. */
+    default void onSent() {}
+
     /** A request has failed, or the client closes. After a final error the party must remove itself. */
     void onFailure(MemDbException error, boolean isFinal);
   }
@@ -128,10 +131,15 @@ final class LockLine {
   private void send(LockPlan plan, boolean mustRead) {
     List<LockPlan.Wish> others = plan.wishes.stream().filter(wish -> !wish.addsTicket()).toList();
     List<LockPlan.Wish> due = failures > 0 && !others.isEmpty() ? others : plan.wishes;
-    boolean isJoin = due.stream().anyMatch(LockPlan.Wish::joins) && (isAdmitted || engine.joinGate.take(this));
-    List<LockPlan.Wish> sent = isJoin ? due : due.stream().filter(wish -> !wish.joins()).toList();
+    // A try does not wait at the gate, and must not pass the joins before it.
+    boolean isGated = due.stream().anyMatch(LockPlan.Wish::joins)
+        && due.stream().noneMatch(wish -> wish.edit().verb() == LockRequests.Verb.TAKE);
+    if (!isGated) leaveGate();
+    boolean hasPlace = isGated && (isAdmitted || engine.joinGate.take(this));
+    List<LockPlan.Wish> sent = isGated && !hasPlace ? others : due;
     if (sent.isEmpty() && !mustRead) return;
-    if (isJoin) isAdmitted = false;
+    isAdmitted = false;
+    for (LockPlan.Wish wish : sent) wish.party().onSent();
     long timeoutMs = Math.min(engine.settings.timeoutMs(), plan.shortestLeaseMs / 2);
     List<LockRequests.Edit> edits = sent.stream().map(LockPlan.Wish::edit).toList();
     SerialCall<Optional<LockRequests.View>> call =
@@ -140,10 +148,10 @@ final class LockLine {
     isSending = true;
     isOutdated = false;
     call.startInside(reply -> {
-      if (isJoin) engine.joinGate.onAnswer((engine.loop.realMs() - plan.nowMs) / timeoutMs);
+      if (hasPlace) engine.joinGate.onAnswer((engine.loop.realMs() - plan.nowMs) / timeoutMs);
       reply.ifPresentOrElse(next -> onReply(sent, next), () -> onFailure(sent, noLock()));
     }, error -> {
-      if (isJoin) engine.joinGate.onFailure(error);
+      if (hasPlace) engine.joinGate.onFailure(error);
       onFailure(sent, error.code() == ErrorCode.WRONG_TYPE ? noLock() : error);
     });
   }

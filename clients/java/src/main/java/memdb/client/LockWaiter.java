@@ -18,6 +18,8 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   /** The lease counts from here. It precedes the first request with the ticket's nonce. */
   private double fromMs;
   private boolean isAnswered;
+  /** Whether a ticket of its may be in the line. */
+  private boolean isSent;
   private double startMs;
   /** When it gives up a turn whose renewals get no timely answer. They would keep the others waiting for ever. */
   private double turnEndMs;
@@ -71,6 +73,11 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     else finish(null);
   }
 
+  @Override
+  public void onSent() {
+    isSent = true;
+  }
+
   /** A try also ends when the cluster has not answered for the client's time limit. */
   @Override
   public void onFailure(MemDbException error, boolean isFinal) {
@@ -121,7 +128,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
 
   private void giveUp(MemDbException error) {
     line.remove(this);
-    line.add(new LockLeaver(line, ticket, () -> {}));
+    if (isSent) line.add(new LockLeaver(line, ticket, () -> {}));
     fail(error);
   }
 }
