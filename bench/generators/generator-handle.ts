@@ -13,6 +13,7 @@ const GROUP_FILE = fileURLToPath(new URL('./group-process.js', import.meta.url))
 const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
 const CALLS_FILE = fileURLToPath(new URL('./calls-process.js', import.meta.url));
+const JAVA_FILE = fileURLToPath(new URL('./java-process.js', import.meta.url));
 const SCALE_FILE = fileURLToPath(new URL('./scale-process.js', import.meta.url));
 const COORDINATION_FILE = fileURLToPath(new URL('./coordination-process.js', import.meta.url));
 
@@ -84,6 +85,12 @@ export function startScaleLoad(children: Children, setup: ScaleSetup): Generator
 /** A process with the callers of a client library. */
 export function startCalls(children: Children, setup: CallsSetup): GeneratorHandle {
   return new GeneratorHandle(children, setup.call, [CALLS_FILE], { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } });
+}
+
+/** The same with the Java client. */
+export function startJavaCalls(children: Children, setup: CallsSetup): GeneratorHandle {
+  const options = { env: { MEMDB_BENCH_SETUP: JSON.stringify(setup) } };
+  return new GeneratorHandle(children, `java-${setup.call}`, [JAVA_FILE, children.makeDirectory('java')], options);
 }
 
 /** The harness's end of a process that loads a server. */

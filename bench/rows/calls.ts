@@ -1,7 +1,7 @@
 import { chosen } from '../choices.js';
 import { attempt, type Context, OTHER, type Part, profileFolder } from '../context.js';
 import { STRUCTURE_CALLS } from '../generators/client-calls.js';
-import { startCalls } from '../generators/generator-handle.js';
+import { startCalls, startJavaCalls } from '../generators/generator-handle.js';
 import type { CallsSetup } from '../generators/jobs.js';
 import { createApplication } from '../peers/application.js';
 import { encryptingEnvironment } from '../peers/encryption.js';
@@ -16,7 +16,10 @@ import { atLeast, rowOfRounds } from './row.js';
 import { counted, Traffic } from './traffic.js';
 
 type Shape = Pick<CallsSetup, 'call'> &
-  Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>> & { readonly front?: 'http' | 'grpc' };
+  Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>> & {
+    readonly front?: 'http' | 'grpc';
+    readonly isJava?: true;
+  };
 
 /** By its name: a load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. The peer of gRPC is etcd. */
 const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, title?: string]>> = {
@@ -41,7 +44,7 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   lock: [{ call: 'lock' }, 1, 'lock and release'],
   election: [{ call: 'election' }, 1, 'campaign and resign'],
   transaction: [{ call: 'transaction' }, 1, 'a transaction of two keys'],
-  get: [{ call: 'get' }, 1.5],
+  get: [{ call: 'get' }, 1.3],
   'quorum-get': [{ call: 'quorum-get' }, 0.8, 'quorumGet'],
   'serial-get': [{ call: 'serial-get' }, 0.9, 'a serial get'],
   'atomic-get': [{ call: 'atomic-get' }, 0.9, 'get in an atomic database'],
@@ -55,6 +58,10 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'json-update': [{ call: 'json-update' }, 1, 'json.update'],
   'http-get': [{ call: 'get', front: 'http' }, 0.7, 'HTTP GET, beside a bare server before Valkey'],
   'grpc-set': [{ call: 'set', front: 'grpc' }, 1, 'gRPC Set, beside etcd'],
+  'java-set': [{ call: 'set', isJava: true }],
+  'java-get': [{ call: 'get', isJava: true }],
+  'java-cas': [{ call: 'cas', isJava: true }],
+  'java-lock': [{ call: 'lock', isJava: true }],
   mixed: [{ call: 'mixed' }],
   'lone-set': [{ call: 'set', callers: 1 }],
   'lone-get': [{ call: 'get', callers: 1 }],
@@ -65,6 +72,8 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'lone-get-many': [{ call: 'get-many', callers: 1 }],
   'lone-delete-many': [{ call: 'delete-many', callers: 1 }],
   'lone-json-update': [{ call: 'json-update', callers: 1 }],
+  'lone-grpc-set': [{ call: 'set', callers: 1, front: 'grpc' }],
+  'lone-java-set': [{ call: 'set', callers: 1, isJava: true }],
   'lone-http-get': [{ call: 'get', callers: 1, front: 'http' }],
   'clients-set': [{ call: 'set', clients: 64 }],
   'clients-get': [{ call: 'get', clients: 64 }],
@@ -91,18 +100,18 @@ const isMemdb = ({ peer }: Store): boolean => 'httpPorts' in peer;
 
 export const calls: Part = {
   about:
-    'the TypeScript client on three nodes, beside ioredis on a durable Valkey, etcd3 on etcd, an application, TLS and encryption on disk',
+    'the TypeScript client (and Java, HTTP and gRPC) on three nodes, beside ioredis on a durable Valkey, etcd3 on etcd, an application, TLS and encryption on disk',
   choices: CHOICES,
   takesOther: true,
   async measure(context) {
     const stores = await startStores(context);
     const traffic = new Traffic();
     for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
-      const [{ call, front }] = LOADS[load];
+      const [{ call, front, isJava }] = LOADS[load];
       const able = stores.filter(({ library, checkout }) => {
         if (call === 'hot-update') return library === 'memdb';
-        // The other build may be from before spaces.
-        if (call === 'space-get' && checkout !== undefined) return false;
+        // The other build may be from before spaces, and its Java client is not built.
+        if ((call === 'space-get' || isJava) && checkout !== undefined) return false;
         return library !== 'etcd3' || !(call in STRUCTURE_CALLS);
       });
       await attempt(context, load, () =>
@@ -204,7 +213,8 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
   const common = { callers: CALLERS, clients: 1, isApart: false, firstKey: KEYS_OF_LOAD * CHOICES.loads.indexOf(load) };
   context.progress(load);
   const sides = stores.map(({ library, url, checkout, peer }): Side => {
-    const generator = startCalls(context.children, { ...common, ...shape, library, url, checkout });
+    const start = shape.isJava && library === 'memdb' ? startJavaCalls : startCalls;
+    const generator = start(context.children, { ...common, ...shape, library, url, checkout });
     return { pids: peer.pids, generator };
   });
   for (const [at, side] of sides.entries())

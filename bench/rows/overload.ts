@@ -8,6 +8,7 @@ import { redisPassword } from '../generators/redis-opening.js';
 import { memdbMetric, withMemdb } from '../peers/memdb.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
 import { residentBytes } from '../usage.js';
+import { measureLockBurst } from './lock-burst.js';
 import { measureRecovery } from './recovery.js';
 
 const MiB: number = 1024 * 1024;
@@ -42,10 +43,10 @@ const LOADS: Readonly<Record<string, () => Load>> = {
   script: () => ({ bytes: 1, filling: 0, command: (number) => encoded('EVAL', SCRIPT, '1', `key:${number % 100}`) }),
 };
 const CHOICES = {
-  loads: [...Object.keys(LOADS), 'recovery'],
+  loads: [...Object.keys(LOADS), 'recovery', 'locks'],
   databases: ['0', '16'],
   depths: ['1', '64'],
-  cores: ['all', '0.25'],
+  cores: ['all', '0.25', '0.1'],
 };
 
 export const overload: Part = {
@@ -58,11 +59,11 @@ export const overload: Part = {
       for (const limit of chosen(choices, CHOICES, 'cores')) {
         const cores = limit === 'all' ? Number.POSITIVE_INFINITY : Number(limit);
         const title = `${name}, ${limit} cores`;
-        await attempt(context, title, () =>
-          name === 'recovery'
-            ? measureRecovery(context, title, cores)
-            : measureLoad(context, title, LOADS[name](), cores),
-        );
+        await attempt(context, title, () => {
+          if (name === 'recovery') return measureRecovery(context, title, cores);
+          if (name === 'locks') return measureLockBurst(context, title, cores);
+          return measureLoad(context, title, LOADS[name](), cores);
+        });
       }
   },
 };
