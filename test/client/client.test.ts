@@ -267,6 +267,8 @@ test('the first reads of a turn leave an idle connection before the turn ends, a
     return sent;
   };
   t.deepEqual([await sentAtOnce(() => db.get('key')), await sentAtOnce(() => db.set('key', 'x'))], [1, 0]);
+  const keys = Array.from({ length: 64 }, (_, at) => `key:${at}`);
+  t.true((await sentAtOnce(() => db.getMany(keys))) >= 25, 'batches of reads leave by their keys');
 });
 
 test('the operation counts in db.stats match the calls that were made', async (t) => {

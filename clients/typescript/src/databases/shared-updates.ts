@@ -5,7 +5,7 @@ import type { CasOptions, Key, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { pause } from '../request/retry.js';
 import { bytesOf } from '../request/text.js';
-import { asPartOfCall } from './home.js';
+import { PART_OF_CALL } from './home.js';
 import type { Updates, UpdateWork } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
 import { pauseAfterConflicts, TURN_MS_MAX } from './transaction-call.js';
@@ -46,6 +46,7 @@ interface Step {
 
 /** A round begins no further function after this time. */
 const ROUND_MS_MAX = 50;
+const QUORUM = { consistency: 'quorum' } as const;
 const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
   'value-too-large',
   'frame-too-large',
@@ -103,7 +104,8 @@ export class SharedUpdates implements Updates {
   async #runRound(line: Line, updates: readonly Update[]): Promise<boolean> {
     let stored: Uint8Array | undefined;
     try {
-      stored = await this.#context.keys.getBytes(line.key, { ...this.#limitsOf(updates, 0), consistency: 'quorum' });
+      const options = Object.assign(this.#limitsOf(updates, 0), QUORUM);
+      stored = await this.#context.keys.getBytes(line.key, options);
     } catch (thrown) {
       for (const update of updates) update.finish({ thrown });
       return false;
@@ -209,7 +211,9 @@ export class SharedUpdates implements Updates {
       1,
     );
     const signal = updates.length === 1 ? updates[0]?.signal : undefined;
-    return asPartOfCall({ timeoutMs: Math.ceil(most), ...(signal && { signal }) });
+    // Spreading an object that has a symbol as a key is slow.
+    const limits = { timeoutMs: Math.ceil(most), [PART_OF_CALL]: true };
+    return signal === undefined ? limits : Object.assign(limits, { signal });
   }
 }
 

@@ -19,11 +19,11 @@ export async function respondWithValue(
   const { bytes, stamp, expiresAt }: Version = await (await getDataKeys(context, caller)).getVersion(key, options);
   if (bytes === undefined) throw noSuchKey();
   const ifMatch = request.req.header('If-Match');
-  if (ifMatch !== undefined && !etagListMatches(ifMatch, etagOf(stamp))) throw conditionFailed();
-  const headers: Record<string, string> = { ...NO_STORE_HEADERS, ETag: etagOf(stamp) };
+  const etag = etagOf(stamp);
+  if (ifMatch !== undefined && !etagListMatches(ifMatch, etag)) throw conditionFailed();
+  const headers: Record<string, string> = Object.assign({ ETag: etag }, NO_STORE_HEADERS);
   if (expiresAt !== undefined) headers.Expires = expiresAt.toUTCString();
-  if (etagListMatches(request.req.header('If-None-Match'), etagOf(stamp)))
-    return new Response(null, { status: 304, headers });
+  if (etagListMatches(request.req.header('If-None-Match'), etag)) return new Response(null, { status: 304, headers });
   context.budget.reserveIfLarge(request.env?.outgoing, bytes.length);
   headers['Content-Type'] = 'application/octet-stream';
   headers['Content-Length'] = `${bytes.length}`;
