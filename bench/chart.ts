@@ -13,7 +13,8 @@ export function chartOf(rows: readonly Row[]): string {
     ({ unit, peer, target }) => unit === 'ops/s' && target !== undefined && !peer.startsWith('MemDB'),
   );
   const scale = (WIDTH - LABEL_WIDTH - FIGURE_WIDTH) / Math.max(1, ...shown.map(({ ratio }) => ratio.max));
-  const peers = [...new Set(shown.map(({ peer }) => peer))];
+  // A row whose title names its peer needs no place in the heading.
+  const peers = [...new Set(shown.filter(({ title, peer }) => !title.includes(peer)).map(({ peer }) => peer))];
   const xOf = (ratio: number): number => Math.round(LABEL_WIDTH + ratio * scale);
   const height = TOP + LINE * shown.length + LINE / 2;
   const even = xOf(1);

@@ -56,7 +56,7 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'delete-range': [{ call: 'delete-range', callers: 8 }, 0.6, 'setMany, then deleteRange'],
   'json-get': [{ call: 'json-get' }, 0.9, 'json.get'],
   'json-update': [{ call: 'json-update' }, 1, 'json.update'],
-  'http-get': [{ call: 'get', front: 'http' }, 0.7, 'HTTP GET, beside a bare server before Valkey'],
+  'http-get': [{ call: 'get', front: 'http' }, 0.7, 'HTTP GET, beside a bare server'],
   'grpc-set': [{ call: 'set', front: 'grpc' }, 1, 'gRPC Set, beside etcd'],
   'java-set': [{ call: 'set', isJava: true }],
   'java-get': [{ call: 'get', isJava: true }],

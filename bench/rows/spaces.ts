@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, connect } from '@memdb/client';
+import { WebSocket } from 'ws';
+import { freePorts } from '../children.js';
 import { type Context, type Part, partOfLoads, profileFolder } from '../context.js';
 import { type Caller, inTurns, roundsOf } from '../generators/callers.js';
 import { CLIENT_CALLS } from '../generators/client-calls.js';
@@ -9,7 +12,7 @@ import { transferOf } from '../generators/coordination-libraries.js';
 import { startScaleLoad } from '../generators/generator-handle.js';
 import { keyText } from '../generators/key-space.js';
 import { type Fleet, startMemdbFleet } from '../peers/fleet.js';
-import { type MemdbPeer, memdbMetric, memdbTotal, withMemdb } from '../peers/memdb.js';
+import { type MemdbOptions, type MemdbPeer, memdbMetric, memdbTotal, withMemdb } from '../peers/memdb.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
 import { startCpuMeter } from '../usage.js';
 import { inAlternation } from './rounds.js';
@@ -56,9 +59,14 @@ function withCluster<Result>(
   context: Context,
   row: string,
   use: (db: Client, memdb: MemdbPeer) => Promise<Result>,
-  nodes = 3,
+  more: Partial<MemdbOptions> = {},
 ): Promise<Result> {
-  const options = { durability: 'sync', nodes, profileDirectory: profileFolder(context, `spaces-${row}`) } as const;
+  const options = {
+    durability: 'sync',
+    nodes: 3,
+    profileDirectory: profileFolder(context, `spaces-${row}`),
+    ...more,
+  } as const;
   return withMemdb(context.children, options, async (memdb) => {
     const db = await connect(memdb.url, PATIENT);
     return use(db, memdb).finally(() => db.close());
@@ -143,35 +151,56 @@ async function measureTransactions(context: Context): Promise<void> {
 }
 
 /** Beside it rests a cluster that has each tenant as one value. */
-function measureIdle(context: Context): Promise<void> {
+async function measureIdle(context: Context): Promise<void> {
   const { keys: count = IDLE_TENANTS, warmSeconds = WARM_SECONDS } = context.options;
-  return withCluster(context, 'idle', (db, ofSpaces) =>
-    withCluster(context, 'idle-values', async (other, ofValues) => {
-      const value = JSON.stringify(Object.fromEntries(TENANT));
-      await inTurns(count, (tenant) => other.set(nameOf(tenant), value));
-      await createTenants(db, count);
-      await sleep(2000 * warmSeconds);
-      const meters = [ofSpaces, ofValues].map(({ pids }) => startCpuMeter(pids));
-      await sleep(1000 * warmSeconds);
-      const [ours, theirs] = meters.map((meter) => meter().serverCpuNs / 1e6 / warmSeconds);
-      const [heap, heapOfValues] = await Promise.all([ofSpaces, ofValues].map(largestHeapOf));
-      const title = `${count.toLocaleString('en')} idle spaces`;
-      context.rows.push(
-        rowOfFigures(`${title}: CPU time in a second`, 'milliseconds', 'as many values', ours, theirs, atMost(1.2)),
-        rowOfFigures(`${title}: the largest heap`, 'MiB', 'as many values', heap, heapOfValues, atMost(1.2)),
-      );
-    }),
+  const addresses = (await freePorts(6)).map((port) => `127.0.0.1:${port}`);
+  const inspectors = [addresses.slice(0, 3), addresses.slice(3)];
+  const [ownSetup, otherSetup] = inspectors.map((own) => ({
+    setUp: async () => own.map((address) => ({ settings: {}, environment: { NODE_OPTIONS: `--inspect=${address}` } })),
+  }));
+  return withCluster(
+    context,
+    'idle',
+    (db, ofSpaces) =>
+      withCluster(
+        context,
+        'idle-values',
+        async (other, ofValues) => {
+          const value = JSON.stringify(Object.fromEntries(TENANT));
+          await inTurns(count, (tenant) => other.set(nameOf(tenant), value));
+          await createTenants(db, count);
+          await sleep(2000 * warmSeconds);
+          const meters = [ofSpaces, ofValues].map(({ pids }) => startCpuMeter(pids));
+          await sleep(1000 * warmSeconds);
+          const [ours, theirs] = meters.map((meter) => meter().serverCpuNs / 1e6 / warmSeconds);
+          const [heap, heapOfValues] = await Promise.all(
+            [ofSpaces, ofValues].map((memdb, at) => largestHeapOf(memdb, inspectors[at])),
+          );
+          const title = `${count.toLocaleString('en')} idle spaces`;
+          context.rows.push(
+            rowOfFigures(`${title}: CPU time in a second`, 'milliseconds', 'as many values', ours, theirs, atMost(1.2)),
+            rowOfFigures(`${title}: the largest heap`, 'MiB', 'as many values', heap, heapOfValues, atMost(1.2)),
+          );
+        },
+        otherSetup,
+      ),
+    ownSetup,
   );
 }
 
-/** In MiB. A heap has garbage too, so the least of several readings counts for each node. */
-async function largestHeapOf({ httpPorts }: MemdbPeer): Promise<number> {
-  const leastOf = async (port: number): Promise<number> => {
-    const readings: number[] = [];
-    while (readings.length < 100) readings.push(await memdbMetric(port, 'memdb_process_heap_used_bytes'));
-    return Math.min(...readings);
-  };
-  return Math.max(...(await Promise.all(httpPorts.map(leastOf)))) / 2 ** 20;
+/** In MiB, after a full garbage collection, which a node at rest has no reason to make by itself. */
+async function largestHeapOf({ httpPorts }: MemdbPeer, inspectors: readonly string[]): Promise<number> {
+  const heaps: number[] = [];
+  for (const [at, address] of inspectors.entries()) {
+    const [target] = (await (await fetch(`http://${address}/json`)).json()) as { webSocketDebuggerUrl: string }[];
+    const session = new WebSocket(target.webSocketDebuggerUrl);
+    await once(session, 'open');
+    session.send(JSON.stringify({ id: 1, method: 'HeapProfiler.collectGarbage' }));
+    await once(session, 'message');
+    session.close();
+    heaps.push(await memdbMetric(httpPorts[at], 'memdb_process_heap_used_bytes'));
+  }
+  return Math.max(...heaps) / 2 ** 20;
 }
 
 /** As in `scale`, each copyset has a generator that uses its spaces. On the third side, each generator uses those of all copysets. */
@@ -210,6 +239,8 @@ function measurePages(context: Context): Promise<void> {
   const pagesOf = async (db: Client, { pids }: MemdbPeer): Promise<Caller> => {
     const { store, call } = CLIENT_CALLS['space-page'](db, names);
     await inTurns(count, store);
+    // The first read of a new space takes a round.
+    await inTurns(count, call);
     return { pids, call: () => call(Math.floor(Math.random() * count)) };
   };
   return withCluster(context, 'pages-3', (...three) =>
@@ -223,7 +254,7 @@ function measurePages(context: Context): Promise<void> {
           rowOfCpu('CPU time of a page of ten rows on twelve nodes', 'three nodes', { memdb, peer }, atMost(1.2)),
         );
       },
-      12,
+      { nodes: 12 },
     ),
   );
 }
