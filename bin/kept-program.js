@@ -11,7 +11,7 @@ const { constants, Script } = require('node:vm');
 
 const HASH_BYTES = 32;
 const keptBeside = (file) => `${file}.kept`;
-/** V8 accepts the cache of another build with the same V8 version and crashes: Node.js 20.19.6 with that of 20.20.2. */
+/** V8 accepts the cache of another build of Node.js that has the same V8 version, and then crashes. */
 const build = JSON.stringify([process.version, process.versions.v8, process.config.variables]);
 const hashOf = (source, compiled) => createHash('sha256').update(build).update(source).update(compiled).digest();
 

@@ -6,6 +6,12 @@ const { existsSync, statSync } = require('node:fs');
 const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 
+const NODE_MAJOR_MIN = 26;
+if (Number.parseInt(process.versions.node, 10) < NODE_MAJOR_MIN) {
+  process.stderr.write(`memdb: needs Node.js ${NODE_MAJOR_MIN} or later, and this is ${process.version} (${process.execPath})\n`);
+  process.exit(1);
+}
+
 const at = (path) => join(__dirname, '..', path);
 /** When the file was written; 0 when there is none. */
 const writtenMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;

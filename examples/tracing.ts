@@ -9,7 +9,7 @@ import { type Span, SpanKind, SpanStatusCode, type Tracer } from '@opentelemetry
  * @example traceMemDb(trace.getTracer('memdb'));
  */
 export function traceMemDb(tracer: Tracer): () => void {
-  const channel = tracingChannel<unknown, TracedCall>('memdb:call');
+  const channel = tracingChannel<TracedCall>('memdb:call');
   const spans = new WeakMap<TracedCall, Span>();
   const subscriber = {
     start(traced: TracedCall): void {

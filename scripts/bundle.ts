@@ -21,7 +21,7 @@ const folder = 'dist/program';
 /** The entry points: the program, the disk worker thread, and the script thread. */
 const entries = ['main.js', 'platform/disk-worker.js', 'script-thread-main.js'];
 
-const TARGET = 'node20';
+const TARGET = 'node26';
 
 const commands = bundle(
   {

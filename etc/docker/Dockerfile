@@ -1,5 +1,5 @@
 # npm run release && docker build -f etc/docker/Dockerfile -t memdb .
-FROM node:24-trixie-slim
+FROM node:26-trixie-slim
 
 COPY release/memdb-server-*.tgz /tmp/
 RUN npm install --global --ignore-scripts /tmp/memdb-server-*.tgz \

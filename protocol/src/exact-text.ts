@@ -9,7 +9,7 @@ export function textOfUtf8(bytes: Uint8Array): string | undefined {
 
 /** False for text with half of a surrogate pair, such as JSON's "\ud800", which UTF-8 would store as U+FFFD. */
 export function isWellFormed(text: string): boolean {
-  return !/\p{Surrogate}/u.test(text);
+  return text.isWellFormed();
 }
 
 /**

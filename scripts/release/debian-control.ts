@@ -10,7 +10,7 @@ export const MAINTAINER = 'MemDB maintainers <maintainers@memdb.invalid>';
 export function controlOf(staging: string, architecture: string): string {
   const { version, description, engines } = readManifest('.');
   const depends = [
-    ...nodeDependencies(engines.node ?? ''),
+    `nodejs (${engines.node?.replace('>=', '>= ')})`,
     ...libraryDependencies(staging),
     'adduser',
     'procps',
@@ -34,23 +34,6 @@ export function md5sumsOf(staging: string): string {
   const lineOf = (file: string): string =>
     `${createHash('md5').update(readFileSync(file)).digest('hex')}  ${relative(staging, file)}\n`;
   return ['lib', 'usr'].flatMap((folder) => filesIn(join(staging, folder), /./).map(lineOf)).join('');
-}
-
-/**
- * Turns `engines`, such as "^20.19 || >=22.12", into dependencies, which dpkg joins by "and": the lowest version, and for
- * each gap that the version is below or above it.
- */
-export function nodeDependencies(range: string): string[] {
-  const parts = range.split(' || ');
-  const lowest = parts.map((part, index) => {
-    const [, version] = (index === parts.length - 1 ? /^>=([\d.]+)$/ : /^\^([\d.]+)$/).exec(part) ?? [];
-    if (version === undefined) throw new Error(`cannot turn the Node.js versions "${range}" into dependencies`);
-    return version;
-  });
-  return lowest.map((version, index) => {
-    const below = index === 0 ? '' : `nodejs (<< ${Number.parseInt(lowest[index - 1] ?? '', 10) + 1}) | `;
-    return `${below}nodejs (>= ${version})`;
-  });
 }
 
 /** What the compiled LZ4 is linked with. It names the version of the C library for each symbol. */

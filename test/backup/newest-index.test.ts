@@ -1,6 +1,6 @@
 import { byteText, keyHash, viewOf } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BackupContents } from '../../src/backup/contents/backup-contents.js';
 import type { LocalBackup } from '../../src/backup/local-backup.js';
 import { Spool } from '../../src/backup/spool.js';
@@ -85,7 +85,7 @@ function restored(files: readonly Buffer[], indexBytesMax: number, scratch: Scra
   return { found: found.sort(), deleted: contents.counts.deleted, reads };
 }
 
-test('a restore finds the newest version of each key once, and reads no log more often for lack of memory', (t) => {
+test('a restore finds the newest version of each key once, and reads no log more often for lack of memory', async (t) => {
   const header = firstSegmentHeader();
   const version = fc.record({
     key: fc.nat(400).map((key) => `k${key}`.padEnd(1 + (key % 60), '.')),
@@ -96,7 +96,7 @@ test('a restore finds the newest version of each key once, and reads no log more
   const logs = fc.array(fc.array(version, { maxLength: 300, size: 'max' }), { maxLength: 4 });
   // An eviction has the stamp of its value, and beats it.
   const rankOf = ({ counter, node, isDeleted }: Version): number => 100 * counter + 10 * node + Number(isDeleted);
-  fc.assert(
+  await fc.assert(
     fc.property(logs, fc.integer({ min: 200, max: 40_000 }), (all, bytesMax) => {
       const ranked = all.flat().sort((one, other) => rankOf(one) - rankOf(other));
       const newest = [...new Map(ranked.map((one) => [one.key, one])).values()];

@@ -46,7 +46,7 @@ let seed: string;
 
 test.before(async () => {
   if (authority === undefined) return;
-  site = await startSite({ teardown: (work) => void cleanUps.unshift(work) }, authority);
+  site = await startSite({ teardown: (work) => void cleanUps.unshift(work as () => unknown) }, authority);
   await run('app create staging --memory 8MiB --databases 2 --timeout 60s');
   shopUrl = (await json('app create shop --memory 8MiB --databases 3')).clientUrl;
   db = await connect(shopUrl, { timeoutMs: 60_000 });

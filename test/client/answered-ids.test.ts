@@ -1,12 +1,12 @@
 import { AnsweredIds, type TrackedId } from '@memdb/client/parts/calls/answered-ids.js';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
-test('the range of answered ids of a client has all answered ids between the last doubtful and the first open one', (t) => {
+test('the range of answered ids of a client has all answered ids between the last doubtful and the first open one', async (t) => {
   const steps = fc.array(
     fc.record({ kind: fc.constantFrom('track', 'track', 'answer', 'answer', 'fail'), at: fc.nat() }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (all) => {
       const ids = new AnsweredIds();
       const open: TrackedId[] = [];

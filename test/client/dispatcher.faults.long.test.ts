@@ -1,7 +1,7 @@
 import { resultsOf } from '@memdb/client/tools';
 import { MemDbError, Opcode } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SimRandom } from '../harness/simulator/world/sim-random.js';
 import type { FakeCluster, FakeRequest, FakeServer } from '../harness/support/fake-server.js';
 import { FakeWorld } from '../harness/support/fake-world.js';
@@ -106,7 +106,7 @@ interface Outcome {
 async function checkCalls(t: ExecutionContext, repeatWrites: boolean): Promise<void> {
   let repeats = 0;
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
+    fc.property(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const fake = new FakeWorld(3, seed);
       const { random, network } = fake.world;
       const ledger = new Ledger();
@@ -192,7 +192,7 @@ async function checkCalls(t: ExecutionContext, repeatWrites: boolean): Promise<v
         0,
       );
     }),
-    { numRuns: 60, includeErrorInReport: true },
+    { numRuns: 60 },
   );
   t.is(repeats > 0, repeatWrites);
 }
@@ -200,7 +200,7 @@ async function checkCalls(t: ExecutionContext, repeatWrites: boolean): Promise<v
 async function checkBatch(t: ExecutionContext, repeatWrites: boolean): Promise<void> {
   let repeats = 0;
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
+    fc.property(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const fake = new FakeWorld(3, seed);
       const { random } = fake.world;
       const db = await fake.connect({ timeoutMs: 300, repeatWrites });
@@ -244,7 +244,7 @@ async function checkBatch(t: ExecutionContext, repeatWrites: boolean): Promise<v
       t.is(db.stats.inProgress, 0);
       await fake.settle(db.close());
     }),
-    { numRuns: 40, includeErrorInReport: true },
+    { numRuns: 40 },
   );
   t.is(repeats > 0, repeatWrites);
 }

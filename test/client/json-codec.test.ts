@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { StandardSchema } from '@memdb/client';
 import { JsonCodec } from '@memdb/client/parts/databases/json-codec.js';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 
 const cents = z.number().transform((euros) => euros * 100);
@@ -155,7 +155,7 @@ test('the elements of an array keep their JSON however an update moves, copies a
   const line = fc.record({ sku: fc.constantFrom(...'abcdefg'), price: fc.nat(3), count: fc.nat(2) });
   const lines = fc.uniqueArray(line, { selector: ({ sku }) => sku });
   const edits = fc.array(fc.record({ copies: fc.boolean(), counts: fc.boolean(), rank: fc.nat(5) }), { minLength: 7 });
-  const property = fc.asyncProperty(lines, edits, async (given, plan) => {
+  const property = fc.property(lines, edits, async (given, plan) => {
     const stored = given.map((one) => ({ ...one, note: one.sku }));
     const rearrange = <Item extends { count: number }>(items: Item[]): Item[] =>
       items

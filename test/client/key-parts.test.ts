@@ -1,6 +1,6 @@
 import { type KeyPart, keyOf, partsOf, prefixOf } from '@memdb/client';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const character = fc.constantFrom(...'\0 !"#$%&-./019:;<AZaz\x7fé\uffff😀');
 const part: fc.Arbitrary<KeyPart> = fc.oneof(
@@ -27,7 +27,7 @@ function comparePart(one: KeyPart, other: KeyPart): number {
   return typeof one === 'string' ? compareBytes(one, `${other}`) : Number(one > other) - Number(one < other);
 }
 
-test('keys sort as their parts do, and a prefix has exactly the keys that go on from its parts', (t) => {
+test('keys sort as their parts do, and a prefix has exactly the keys that go on from its parts', async (t) => {
   const property = fc.property(pairs, ([one, other]) => {
     const difference = one.map((first, at) => (at < other.length ? comparePart(first, other[at]) : 0)).find(Boolean);
     const goesOn = difference === undefined && other.length > one.length;
@@ -36,11 +36,11 @@ test('keys sort as their parts do, and a prefix has exactly the keys that go on 
       keyOf(...other).startsWith(prefixOf(...one)) === goesOn
     );
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 5000 }));
+  await t.notThrowsAsync(() => fc.assert(property, { numRuns: 5000 }));
 });
 
-test('a key and a prefix come apart as they were made, and have one folder for each part', (t) => {
-  fc.assert(
+test('a key and a prefix come apart as they were made, and have one folder for each part', async (t) => {
+  await fc.assert(
     fc.property(parts, (given) => {
       t.deepEqual([partsOf(keyOf(...given)), partsOf(prefixOf(...given))], [given, given]);
       t.is(keyOf(...given).split(':').length, given.length);

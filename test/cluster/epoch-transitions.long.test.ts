@@ -1,6 +1,6 @@
 import { decodeTopology, encodeTopology, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { preferenceListOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
@@ -87,8 +87,8 @@ function act(
   }
 }
 
-test('under any requests epochs increase, node numbers are never reused, and removed nodes stay removed', (t) => {
-  fc.assert(
+test('under any requests epochs increase, node numbers are never reused, and removed nodes stay removed', async (t) => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 5 }),
       fc.integer({ min: 1, max: 4 }),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   compareClaims,
   compareRuns,
@@ -27,34 +27,34 @@ const member: fc.Arbitrary<Member> = fc
     return { uuid: 'n1', generation, bootNonce: nonce, claim: { incarnation, state, by, sinceMs }, profile: reported };
   });
 
-function holds(property: fc.IRawProperty<unknown[]>): void {
-  fc.assert(property as fc.IRawProperty<unknown>, { numRuns: 3000 });
+function holds<Values>(property: fc.Property<Values>): Promise<void> {
+  return fc.assert(property, { numRuns: 3000 });
 }
 
-test('merging member entries is commutative', (t) => {
-  holds(fc.property(member, member, (a, b) => void t.deepEqual(mergeMembers(a, b), mergeMembers(b, a))));
+test('merging member entries is commutative', async (t) => {
+  await holds(fc.property(member, member, (a, b) => void t.deepEqual(mergeMembers(a, b), mergeMembers(b, a))));
   t.pass();
 });
 
-test('merging member entries is associative', (t) => {
+test('merging member entries is associative', async (t) => {
   const property = fc.property(member, member, member, (a, b, c) => {
     t.deepEqual(mergeMembers(mergeMembers(a, b), c), mergeMembers(a, mergeMembers(b, c)));
   });
-  holds(property);
+  await holds(property);
   t.pass();
 });
 
-test('merging member entries is idempotent, and returns the same object when nothing is new', (t) => {
+test('merging member entries is idempotent, and returns the same object when nothing is new', async (t) => {
   const property = fc.property(member, member, (a, b) => {
     const once = mergeMembers(a, b);
     t.is(mergeMembers(once, a), once);
     t.is(mergeMembers(once, b), once);
   });
-  holds(property);
+  await holds(property);
   t.pass();
 });
 
-test('merging gossip entries never yields an older restart count, liveness state or profile version', (t) => {
+test('merging gossip entries never yields an older restart count, liveness state or profile version', async (t) => {
   const property = fc.property(member, member, (held, heard) => {
     const merged = mergeMembers(held, heard);
     const later = compareRuns(merged, held);
@@ -63,11 +63,11 @@ test('merging gossip entries never yields an older restart count, liveness state
     t.true(compareClaims(merged.claim, held.claim) >= 0);
     t.true(merged.profile.version >= held.profile.version);
   });
-  holds(property);
+  await holds(property);
   t.pass();
 });
 
-test('in gossip, a higher incarnation overrides a suspicion, and a restart overrides being declared dead', (t) => {
+test('in gossip, a higher incarnation overrides a suspicion, and a restart overrides being declared dead', async (t) => {
   const property = fc.property(member, (accused) => {
     const { claim } = accused;
     const alive = { incarnation: claim.incarnation + 1, state: 'alive', by: '', sinceMs: 9 } as const;
@@ -78,6 +78,6 @@ test('in gossip, a higher incarnation overrides a suspicion, and a restart overr
     t.is(mergeMembers(accused, restarted), restarted);
     t.is(mergeMembers(restarted, accused), restarted);
   });
-  holds(property);
+  await holds(property);
   t.pass();
 });

@@ -1,6 +1,6 @@
 import { decodeTopology, encodeTopology, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { isConnecting } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
@@ -72,8 +72,8 @@ const request: fc.Arbitrary<WireRequest> = fc.oneof(
   fc.record({ kind: fc.constant('set'), name: fc.constantFrom('a', 'b'), value: fc.constantFrom('1', '2', undefined) }),
 ) as fc.Arbitrary<WireRequest>;
 
-test('any set of requests ends in a stable topology with every valid join, leave and removal applied', (t) => {
-  fc.assert(
+test('any set of requests ends in a stable topology with every valid join, leave and removal applied', async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), fc.array(request, { maxLength: 8 }), (initialMembers, asked) => {
       // Deduplicate as the queue does: only the latest request of a kind per node.
       const queue = new RequestQueue();
@@ -217,8 +217,8 @@ test('a queued abort request is dropped when its reconfiguration ends, so it can
   t.is(queue.size, 0);
 });
 
-test('the preview of a reconfiguration predicts the replicas that it actually moves', (t) => {
-  fc.assert(
+test('the preview of a reconfiguration predicts the replicas that it actually moves', async (t) => {
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 8 }), fc.integer({ min: 1, max: 8 }), (initialMembers, node) => {
       const topology = bootstrapped(initialMembers);
       const asked: WireRequest[] = [join(20), { kind: 'leave', node: 1 + (node % initialMembers) }];

@@ -1,6 +1,6 @@
 import { newNodeUuid, processesOf, processOf, serverOf, serversOf, type WireTopology } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { place } from 'hash-ring-ts';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { preferenceListOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
@@ -80,8 +80,8 @@ test('separately started nodes on one host are not grouped into a server, and ma
   );
 });
 
-test('adding processes to a server splits its replicas evenly, with minimal movement and none between servers', (t) => {
-  fc.assert(
+test('adding processes to a server splits its replicas evenly, with minimal movement and none between servers', async (t) => {
+  await fc.assert(
     fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, replicationFactor) => {
       const before = grown(bootstrapped(first.length, replicationFactor), first);
       const after = grown(

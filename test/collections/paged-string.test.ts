@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
 import { PagedString } from '../../src/collections/paged-string.js';
 import { Tree } from '../../src/collections/tree.js';
@@ -12,7 +12,7 @@ const OFFSETS = fc.oneof(
 );
 const LENGTHS = fc.oneof(fc.nat(3), fc.constantFrom(63, 64, 65, 1000, 4096, 16_384, 40_000));
 
-test('a paged string reads like a buffer after the same writes', (t) => {
+test('a paged string reads like a buffer after the same writes', async (t) => {
   const writes = fc.array(fc.tuple(OFFSETS, LENGTHS, OFFSETS, LENGTHS), { maxLength: 60, size: 'max' });
   const property = fc.property(writes, (all) => {
     const string = new PagedString(emptyTree());
@@ -27,7 +27,7 @@ test('a paged string reads like a buffer after the same writes', (t) => {
     }
     return string.length === length && string.read(0, length) === model.toString('latin1', 0, length);
   });
-  t.notThrows(() => fc.assert(property, { numRuns: 60 }));
+  await t.notThrowsAsync(() => fc.assert(property, { numRuns: 60 }));
 });
 
 test('the zeros of a paged string take no room, and its patches at most a quarter more', (t) => {

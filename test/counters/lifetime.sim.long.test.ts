@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { COUNTER_TIMES_MAX, expiryOfAdd } from '../../src/counters/lifetime.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
@@ -13,13 +13,13 @@ function recordsOf({ cluster }: BackupStage, name = 'n1'): number {
   return entries + registers;
 }
 
-test('a time to live is rounded up by at most a sixteenth or a second', (t) => {
+test('a time to live is rounded up by at most a sixteenth or a second', async (t) => {
   const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(38), fc.nat(999), (nowMs, bits, more) => {
     const ttlMs = 2 ** bits + more;
     const extraMs = expiryOfAdd(nowMs, ttlMs) - nowMs - ttlMs;
     return extraMs >= 0 && extraMs <= Math.max(1000, ttlMs / 16);
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(() => fc.assert(property));
 });
 
 staged(

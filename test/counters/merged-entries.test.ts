@@ -1,6 +1,6 @@
 import { CounterEntryList } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MergedCounterEntries } from '../../src/counters/merged-entries.js';
 import { addToEntry, CounterSum } from '../../src/counters/sum.js';
 import { CounterStore, textOf } from '../harness/simulator/checks/counter-store.js';
@@ -29,7 +29,7 @@ function listOf(entries: readonly (readonly [bigint, bigint])[]): CounterEntryLi
   return list;
 }
 
-test('the sum of counter entries and its overflow check match bigint arithmetic, in range or beyond it', (t) => {
+test('the sum of counter entries and its overflow check match bigint arithmetic, in range or beyond it', async (t) => {
   const property = fc.property(
     fc.array(fc.tuple(sum, sum), { maxLength: 12 }),
     amounts,
@@ -49,10 +49,10 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
       t.is(bytes.getBigInt64(0, true), value);
     },
   );
-  fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: 400 });
 });
 
-test("an add increases a counter entry's total of additions or subtractions, and refuses a 64-bit overflow", (t) => {
+test("an add increases a counter entry's total of additions or subtractions, and refuses a 64-bit overflow", async (t) => {
   const property = fc.property(sum, sum, amounts, fc.boolean(), (added, subtracted, amount, subtracts) => {
     const list = listOf([[added, subtracted]]);
     const raised = addToEntry(list, 0, 9, high(amount), low(amount), subtracts);
@@ -62,7 +62,7 @@ test("an add increases a counter entry's total of additions or subtractions, and
     const [a, s] = fits ? next : [added, subtracted];
     t.deepEqual(textOf(list), [`1/0 @${fits ? 9 : 1} +${a} -${s}`]);
   });
-  fc.assert(property, { numRuns: 400 });
+  await fc.assert(property, { numRuns: 400 });
 });
 
 /** One node's sequence of adds and subtractions, so that both of its sums only grow. */
@@ -96,11 +96,11 @@ function toList(states: readonly State[]): CounterEntryList {
   return list;
 }
 
-test('merging counter entries is commutative, associative and idempotent, and keeps the larger of each total', (t) => {
+test('merging counter entries is commutative, associative and idempotent, and keeps the larger of each total', async (t) => {
   const property = fc.property(
     histories,
     fc.array(fc.array(fc.nat(), { minLength: 4, maxLength: 4 }), { minLength: 1, maxLength: 5 }),
-    fc.infiniteStream(fc.nat()),
+    fc.iterator(fc.nat(), { minLength: Number.POSITIVE_INFINITY }),
     (all, picks, order) => {
       const states = statesOf(all);
       // Each replica holds some state of each entry, or none.
@@ -152,7 +152,7 @@ test('merging counter entries is commutative, associative and idempotent, and ke
       }
     },
   );
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 const step = fc.record({
@@ -163,7 +163,7 @@ const step = fc.record({
   amount: fc.integer({ min: -5, max: 9 }),
 });
 
-test('three stores converge on the sum of all adds, despite crashes and dropped partitions', (t) => {
+test('three stores converge on the sum of all adds, despite crashes and dropped partitions', async (t) => {
   const property = fc.property(fc.nat(1000), fc.array(step, { minLength: 5, maxLength: 50 }), (seed, steps) => {
     const stores = [1, 2, 3].map((self) => new CounterStore(seed + self, self, { partitions: 2 }));
     const model = [0n, 0n, 0n];
@@ -217,5 +217,5 @@ test('three stores converge on the sum of all adds, despite crashes and dropped 
     );
     t.deepEqual([two, three], [one, one]);
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });

@@ -1,6 +1,6 @@
 import { keyHash, type ReplicaPage, type ScanEntry, ScanReach, scanPosition } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type MergedPageEnd, mergePages } from '../../src/keys/merge-pages.js';
 
 const SEED = 7;
@@ -37,7 +37,7 @@ function pageOf(replica: Replica, from: From, size: number, early: boolean): Rep
   return { reach: ScanReach.lastEntry, position: 0, floor: { counter: 0, node: 0 }, entries };
 }
 
-test('merged pages of any majority include keys written at quorum, and omit keys deleted at quorum', (t) => {
+test('merged pages of any majority include keys written at quorum, and omit keys deleted at quorum', async (t) => {
   const key = fc.nat(40).map((number) => `k${number}`);
   const version = fc.record({ key, counter: fc.integer({ min: 2, max: 9 }), missing: fc.integer({ min: 0, max: 5 }) });
   const step = fc.record({
@@ -46,7 +46,7 @@ test('merged pages of any majority include keys written at quorum, and omit keys
     right: fc.nat(4),
     early: fc.boolean(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(version, { maxLength: 60 }), fc.array(step, { minLength: 1 }), (versions, steps) => {
       const replicas = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];
       const newest = new Map<string, number>();

@@ -1,6 +1,6 @@
 import { decodeReplicaPage, Namespace, type ScanPlace, ScanReach, scanPosition } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ScanPages } from '../../src/keys/scan-pages.js';
 import type { Timers } from '../../src/ports/timers.js';
 import { Turn } from '../../src/ports/turn.js';
@@ -40,10 +40,10 @@ function pagesOf(world: StorageWorld): ScanPages {
 
 const start = (partition: number): ScanPlace => ({ partition, position: 0, after: new Uint8Array() });
 
-test('scan pages list each existing key exactly once, despite index growth and hash collisions', (t) => {
+test('scan pages list each existing key exactly once, despite index growth and hash collisions', async (t) => {
   const masks = fc.constantFrom(0, 0xff, 0x00ff00ff, 0xffffffff);
   const sizes = fc.record({ before: fc.nat(6000), added: fc.nat(6000), seed: fc.nat(1000) });
-  fc.assert(
+  await fc.assert(
     fc.property(masks, fc.constantFrom(1, 4), sizes, (mask, partitions, { before, added, seed }) => {
       const world = new StorageWorld(seed, { durability: 'none', partitions });
       // With identical hashes every lookup is a linear search, so use fewer keys.
@@ -57,7 +57,7 @@ test('scan pages list each existing key exactly once, despite index growth and h
       const seen = new Map<string, number>();
       const additions = Array.from({ length: Math.floor(added * scale) }, (_, index) => `b${index}`);
       for (let partition = 0; partition < partitions; partition++) {
-        for (let place: ScanPlace | undefined = start(partition); place !== undefined; ) {
+        for (let place: ScanPlace | undefined = start(partition); place !== undefined;) {
           const { keys, next } = readPage(world, pages, place);
           for (const key of keys) seen.set(key, (seen.get(key) ?? 0) + 1);
           place = next;
@@ -81,7 +81,7 @@ test('thousands of keys of one hash come in pages of bounded size', (t) => {
   const names = Array.from({ length: 6000 }, (_, index) => `key-${index}`);
   for (const name of names) world.set(name, '', 1, 1);
   const found: string[] = [];
-  for (let place: ScanPlace | undefined = start(0); place !== undefined; ) {
+  for (let place: ScanPlace | undefined = start(0); place !== undefined;) {
     const { keys, next } = readPage(world, pages, place);
     t.true(keys.length < 2000);
     found.push(...keys);
@@ -136,7 +136,7 @@ test('a scan page reports an expired value as deleted', (t) => {
 /** Every key of the partition, page by page. */
 function scanAll(world: StorageWorld, pages: ScanPages, prefix = ''): string[] {
   const found: string[] = [];
-  for (let place: ScanPlace | undefined = start(0); place !== undefined; ) {
+  for (let place: ScanPlace | undefined = start(0); place !== undefined;) {
     const { keys, next } = readPage(world, pages, place, prefix);
     found.push(...keys);
     place = next;

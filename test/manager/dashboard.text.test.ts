@@ -1,6 +1,6 @@
 import { keyOf } from '@memdb/client';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dashboardModule } from '../harness/support/dashboard-module.js';
 
 test('the dashboard shows stored text verbatim but escapes control characters', async (t) => {
@@ -22,7 +22,7 @@ test('the name that the dashboard shows for a key with parts finds that key, and
     date,
     date.map((one) => one.toISOString()),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom('', 'shop:'), fc.array(part, { minLength: 2, maxLength: 4 }), (lead, parts) => {
       const name = bytesOf(lead + keyOf(...parts));
       t.is(nameOfTyped(showName(name)), name);
@@ -52,7 +52,7 @@ test('the dashboard indents JSON without changing any of its tokens', async (t) 
     jsonLines(json)
       ?.map(({ depth, name, text, comma }) => `${' '.repeat(depth)}${name ? `${name}: ` : ''}${text}${comma}`)
       .join('\n');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.jsonValue()), (value) => format(JSON.stringify(value)) === JSON.stringify(value, null, 1)),
   );
   t.is(format(' {"2" : 1.50,"1":9007199254740993,\n"1":[ ]}'), '{\n "2": 1.50,\n "1": 9007199254740993,\n "1": []\n}');

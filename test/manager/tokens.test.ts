@@ -3,7 +3,7 @@ import { matchKey } from '@memdb/clustermanager/parts/auth/match-key.js';
 import { RateLimit } from '@memdb/clustermanager/parts/auth/rate-limit.js';
 import { Tokens, tokenSourcesOf } from '@memdb/clustermanager/parts/auth/tokens.js';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { managerApp } from '../harness/support/manager-app.js';
 
 const keys = [
@@ -40,7 +40,7 @@ test('a token is valid at any manager that has the issuing access key, until it 
   t.is(tokensOf(changed).verify(token, 1), undefined);
 });
 
-test('a token with any altered character is refused, as is random text', (t) => {
+test('a token with any altered character is refused, as is random text', async (t) => {
   const tokens = tokensOf(keys);
   const token = tokens.issue('admin', 'ops', 5000, 'a1');
   for (let at = 0; at < token.length; at++) {
@@ -49,8 +49,8 @@ test('a token with any altered character is refused, as is random text', (t) => 
     // The last base64 character of 32 bytes has only four significant bits; other spellings are refused too.
     t.is(tokens.verify(forged, 1), undefined, `changed at ${at}`);
   }
-  fc.assert(fc.property(fc.string(), (text) => tokens.verify(text, 1) === undefined));
-  fc.assert(fc.property(fc.string(), fc.string(), (a, b) => tokens.verify(`mdb1.${a}.${b}`, 1) === undefined));
+  await fc.assert(fc.property(fc.string(), (text) => tokens.verify(text, 1) === undefined));
+  await fc.assert(fc.property(fc.string(), fc.string(), (a, b) => tokens.verify(`mdb1.${a}.${b}`, 1) === undefined));
 });
 
 test('a static token from the settings never expires, and a manager without that setting refuses it', (t) => {

@@ -1,13 +1,13 @@
 import { addLiveParts, sumOfParts } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DELETED_AT_MS, REGISTER_TIMES_MAX, readRegister } from '../../src/model/counter-register.js';
 import { RegisterParts } from '../../src/model/register-parts.js';
 import { Span } from '../../src/model/span.js';
 
 const sums = fc.oneof(fc.bigInt({ min: -9n, max: 9n }), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
 
-test('the parts of a register sum, expire and are stored as a map of them would be', (t) => {
+test('the parts of a register sum, expire and are stored as a map of them would be', async (t) => {
   const sets = fc.array(fc.tuple(fc.nat(40), sums), { minLength: 1, maxLength: 60, size: 'max' });
   const property = fc.property(sets, fc.integer({ min: 1, max: 40 }), fc.nat(3), (all, wallMs, operations) => {
     const [parts, loaded, value, model] = [new RegisterParts(), new RegisterParts(), new Span(), new Map(all)];
@@ -21,7 +21,7 @@ test('the parts of a register sum, expire and are stored as a map of them would 
     loaded.dropExpired(wallMs);
     for (let ms = 0; ms <= 40; ms++) t.is(loaded.get(ms), (ms === DELETED_AT_MS ? model : live).get(ms));
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('a full register has room only for an expiry that it has, until one has passed', (t) => {

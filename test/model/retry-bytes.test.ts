@@ -1,6 +1,6 @@
 import { CollectionType, textBytes, viewOf } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Collection, encodeRoot, NO_FACTS } from '../../src/collections/collection.js';
 import { TreeNode } from '../../src/collections/tree-node.js';
 import { pagedReplyBytesOfRoot } from '../../src/model/retry-bytes.js';
@@ -30,19 +30,19 @@ const collection = fc.option(
   { nil: undefined },
 );
 
-test('the replies in pages are found behind every kind of root', (t) => {
+test('the replies in pages are found behind every kind of root', async (t) => {
   const property = fc.property(collection, fc.array(value), (stored, replies) => {
     const root = textBytes(encodeRoot({ collection: stored, replies }));
     const paged = replies.reduce((sum, reply) => sum + (typeof reply === 'string' ? 0 : reply.length), 0);
     return pagedReplyBytesOfRoot(viewOf(root), 0, root.length) === paged;
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(() => fc.assert(property));
 });
 
-test('the search for replies stays inside a damaged root', (t) => {
+test('the search for replies stays inside a damaged root', async (t) => {
   const property = fc.property(fc.uint8Array({ maxLength: 60 }), (rest) => {
     const root = Uint8Array.of(1, 0, ...new Uint8Array(19), ...rest);
     return Number.isFinite(pagedReplyBytesOfRoot(viewOf(root), 0, root.length));
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(() => fc.assert(property));
 });

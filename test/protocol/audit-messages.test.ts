@@ -18,7 +18,7 @@ import {
   type WireFloor,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { viewOf } from '../harness/support/protocol-frames.js';
 
 const counter = fc.maxSafeNat();
@@ -37,7 +37,7 @@ interface Codec<T> {
 }
 
 function roundTrips<T>({ name, value, encode, decode }: Codec<T>): void {
-  test(`${name} round-trips, and is refused when truncated or followed by extra bytes`, (t) => {
+  test(`${name} round-trips, and is refused when truncated or followed by extra bytes`, async (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
       const body = encode(written);
       const bytes = new Uint8Array(before + body.length + 1);
@@ -49,7 +49,7 @@ function roundTrips<T>({ name, value, encode, decode }: Codec<T>): void {
         t.throws(() => decode(viewOf(cut), before, end), { instanceOf: ProtocolError });
       }
     });
-    fc.assert(property, { numRuns: 40 });
+    await fc.assert(property, { numRuns: 40 });
   });
 }
 

@@ -17,7 +17,7 @@ import {
   writeCounterList,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { textOf } from '../harness/simulator/checks/counter-store.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
 
@@ -57,7 +57,7 @@ function refusesOtherLengths(
   }
 }
 
-test('a counterAdd round-trips, and is refused when truncated or followed by extra bytes', (t) => {
+test('a counterAdd round-trips, and is refused when truncated or followed by extra bytes', async (t) => {
   const amounts = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n });
   const property = fc.property(name, amounts, (written, amount) => {
     const body = encodeCounterAdd(Consistency.one, written, amount);
@@ -67,7 +67,7 @@ test('a counterAdd round-trips, and is refused when truncated or followed by ext
     t.deepEqual(body.slice(add.nameStart, add.nameStart + add.nameLength), written);
     refusesOtherLengths(t, body, (view, end) => decodeCounterAdd(view, 0, end));
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test('an amount beyond the 64-bit range is refused before anything is sent', (t) => {
@@ -79,7 +79,7 @@ test('an amount beyond the 64-bit range is refused before anything is sent', (t)
   t.throws(() => decodeCounterAdd(viewOf(body), 0, body.length), { instanceOf: ProtocolError });
 });
 
-test('a list of counter entries round-trips, and is refused when truncated or followed by extra bytes', (t) => {
+test('a list of counter entries round-trips, and is refused when truncated or followed by extra bytes', async (t) => {
   const property = fc.property(entries, name, (states, written) => {
     const list = listOf(states);
     const read = new CounterEntryList();
@@ -98,7 +98,7 @@ test('a list of counter entries round-trips, and is refused when truncated or fo
     t.deepEqual(named.slice(start, start + length), written);
     refusesOtherLengths(t, named, (view, end) => readCounterMerge(view, 0, end, read));
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test('malformed counter entries are refused', (t) => {

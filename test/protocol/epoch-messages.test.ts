@@ -30,7 +30,7 @@ import {
   writeTrace,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeInitialMember,
   decodePledge,
@@ -54,13 +54,13 @@ function refusesCuts(bytes: Uint8Array, decode: (bytes: Uint8Array) => unknown):
   });
 }
 
-test('the messages that bootstrap a cluster round-trip, and a truncated vote (pledge) is refused', (t) => {
+test('the messages that bootstrap a cluster round-trip, and a truncated vote (pledge) is refused', async (t) => {
   const pledge = fc.record({
     leader: text,
     clusterId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
     initialMembers: fc.array(text, { maxLength: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(pledge, (value) => {
       t.deepEqual(decodePledge(encodePledge(value)), value);
       return refusesCuts(encodePledge(value), decodePledge);
@@ -71,7 +71,7 @@ test('the messages that bootstrap a cluster round-trip, and a truncated vote (pl
   t.deepEqual(decodeInitialMember(encodeInitialMember(initialMember)), initialMember);
 });
 
-test('the Paxos messages for an epoch round-trip, and truncated ones are refused', (t) => {
+test('the Paxos messages for an epoch round-trip, and truncated ones are refused', async (t) => {
   const ballot = fc.record({
     counter: fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
     node: fc.integer({ min: 0, max: 65_535 }),
@@ -85,7 +85,7 @@ test('the Paxos messages for an epoch round-trip, and truncated ones are refused
     const { bytes, view, start, end } = placed(body);
     return decode(bytes, view, start, end);
   };
-  fc.assert(
+  await fc.assert(
     fc.property(
       epoch,
       ballot,
@@ -112,7 +112,7 @@ test('the Paxos messages for an epoch round-trip, and truncated ones are refused
   );
 });
 
-test('transfer messages and reconfiguration requests round-trip, and truncated ones are refused', (t) => {
+test('transfer messages and reconfiguration requests round-trip, and truncated ones are refused', async (t) => {
   const u32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
   const u16 = fc.integer({ min: 0, max: 65_535 });
   const counter = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -145,7 +145,7 @@ test('transfer messages and reconfiguration requests round-trip, and truncated o
     fc.record({ kind: fc.constant('set' as const), name: text, value: fc.option(text, { nil: undefined }) }),
     fc.record({ kind: fc.constantFrom('pause' as const, 'resume' as const, 'abort' as const) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       list,
       place,
@@ -177,7 +177,7 @@ test('transfer messages and reconfiguration requests round-trip, and truncated o
   );
 });
 
-test('trace messages round-trip, and truncated ones are refused', (t) => {
+test('trace messages round-trip, and truncated ones are refused', async (t) => {
   const decode = (bytes: Uint8Array): unknown =>
     decodeTrace(bytes, new DataView(bytes.buffer, bytes.byteOffset), 0, bytes.length);
   const traces = fc.record({
@@ -190,7 +190,7 @@ test('trace messages round-trip, and truncated ones are refused', (t) => {
     keyHash: fc.nat(0xffffffff),
     place: fc.maxSafeNat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(traces, (trace) => {
       const bytes = new Uint8Array(TRACE_BYTES);
       writeTrace(new DataView(bytes.buffer), 0, trace);
@@ -200,10 +200,10 @@ test('trace messages round-trip, and truncated ones are refused', (t) => {
   );
 });
 
-test('kill requests round-trip, and truncated ones are refused', (t) => {
+test('kill requests round-trip, and truncated ones are refused', async (t) => {
   const decode = (bytes: Uint8Array): unknown =>
     decodeKill(bytes, new DataView(bytes.buffer, bytes.byteOffset), 0, bytes.length);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uuid(), fc.boolean(), (node, isGraceful) => {
       const bytes = encodeKill({ node, isGraceful });
       t.deepEqual(decode(bytes), { node, isGraceful });

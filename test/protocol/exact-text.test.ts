@@ -12,7 +12,7 @@ import {
   textOfUtf8,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const NOON_MS = Date.UTC(2027, 0, 31, 12);
 
@@ -47,9 +47,9 @@ test('an expiry time is parsed in the common date formats', (t) => {
   t.is(parseExpiresAtMs('2027-01-31T12:00:00.123001Z'), NOON_MS + 124, 'no value expires early');
 });
 
-test('every expiry time round-trips through the text format of exports', (t) => {
+test('every expiry time round-trips through the text format of exports', async (t) => {
   const isReadBack = (ms: number) => parseExpiresAtMs(new Date(ms).toISOString()) === ms;
-  fc.assert(fc.property(fc.integer({ min: 1, max: EXPIRES_AT_MS_MAX }), isReadBack));
+  await fc.assert(fc.property(fc.integer({ min: 1, max: EXPIRES_AT_MS_MAX }), isReadBack));
   t.true(isReadBack(EXPIRES_AT_MS_MAX));
 });
 
@@ -89,7 +89,7 @@ test('conversions between text and bytes refuse input that they cannot convert l
   for (const text of ['QUJDR', 'QQ==QQ==', 'a b', 'QQ===', 'QUJD!']) t.is(bytesOfBase64(text), undefined, text);
 });
 
-test('jsonParts returns the source text of each part unchanged', (t) => {
+test('jsonParts returns the source text of each part unchanged', async (t) => {
   t.deepEqual(jsonParts(String.raw` { "a\"" : 1.50 , "b":{"c":[1, "]\\"]},"b":"x,\":y"} `), [
     { name: 'a"', source: '1.50' },
     { name: 'b', source: String.raw`{"c":[1, "]\\"]}` },
@@ -102,7 +102,7 @@ test('jsonParts returns the source text of each part unchanged', (t) => {
     const sources = jsonParts(JSON.stringify(items, undefined, 1)).map(({ source }) => source);
     return JSON.stringify(sources.map((source) => JSON.parse(source))) === JSON.stringify(items);
   };
-  fc.assert(fc.property(fc.array(fc.jsonValue()), isCutRight));
+  await fc.assert(fc.property(fc.array(fc.jsonValue()), isCutRight));
 });
 
 test('a JSON number counts as exact if parsing and printing give the same number', (t) => {

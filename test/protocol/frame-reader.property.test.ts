@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { FrameReader, Opcode, ProtocolError } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { viewOf, written } from '../harness/support/protocol-frames.js';
 import { writeFrame } from '../harness/support/wire.js';
 
@@ -27,14 +27,14 @@ const chunkSizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer
 });
 const headrooms = fc.constantFrom(0, 3, 28, 100, 4096, 16_384);
 
-test('frames are delivered unchanged however the stream is split into chunks', (t) => {
+test('frames are delivered unchanged however the stream is split into chunks', async (t) => {
   const bodies = fc.array(
     fc.oneof(fc.uint8Array({ maxLength: 60 }), fc.uint8Array({ minLength: 3000, maxLength: 4900 })),
     {
       maxLength: 12,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, chunkSizes, headrooms, (contents, sizes, headroom) => {
       const frames = contents.map((body, index) =>
         written((out) => writeFrame(out, Opcode.ping, 0, index, 0, index, 0, body)),
@@ -56,7 +56,7 @@ test('frames are delivered unchanged however the stream is split into chunks', (
   );
 });
 
-test('random input either causes a ProtocolError or takes at most twice its size in memory', (t) => {
+test('random input either causes a ProtocolError or takes at most twice its size in memory', async (t) => {
   const header = fc
     .tuple(fc.integer({ min: 0, max: 6000 }), fc.uint8Array({ minLength: 200, maxLength: 8000 }))
     .map(([length, rest]) => {
@@ -69,7 +69,7 @@ test('random input either causes a ProtocolError or takes at most twice its size
       return frame;
     });
   const garbage = fc.oneof(fc.uint8Array({ maxLength: 400 }), header);
-  fc.assert(
+  await fc.assert(
     fc.property(garbage, chunkSizes, headrooms, fc.boolean(), (stream, sizes, headroom, skips) => {
       const reader = new FrameReader({
         maxFrameBytes: MAX,

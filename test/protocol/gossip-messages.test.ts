@@ -16,7 +16,7 @@ import {
   type WireMember,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { viewOf } from '../harness/support/protocol-frames.js';
 import { writeFrame } from '../harness/support/wire.js';
 
@@ -58,7 +58,7 @@ function roundTrips<T>(
   encode: (value: T) => Uint8Array,
   decode: Decode<T>,
 ): void {
-  test(`${name} round-trips, and is refused when truncated or followed by extra bytes`, (t) => {
+  test(`${name} round-trips, and is refused when truncated or followed by extra bytes`, async (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
       const body = encode(written);
       const bytes = new Uint8Array(before + body.length + 1);
@@ -70,7 +70,7 @@ function roundTrips<T>(
         t.throws(() => decode(cut, viewOf(cut), before, end), { instanceOf: ProtocolError });
       }
     });
-    fc.assert(property, { numRuns: 25 });
+    await fc.assert(property, { numRuns: 25 });
   });
 }
 
@@ -95,7 +95,7 @@ roundTrips(
   decodeIntroduction,
 );
 
-test('gossip arrives whole however its frames are split', (t) => {
+test('gossip arrives whole however its frames are split', async (t) => {
   const property = fc.property(fc.array(members, { minLength: 1, maxLength: 3 }), fc.nat(), (lists, seed) => {
     const out = new OutgoingBuffer();
     for (const list of lists) writeFrame(out, Opcode.gossipPing, 0, 1, 0, 0, 0, encodeMembers(list));
@@ -113,22 +113,22 @@ test('gossip arrives whole however its frames are split', (t) => {
       t.deepEqual(read, lists);
     }
   });
-  fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: 25 });
 });
 
-test('memberBytes predicts the encoded size of a member', (t) => {
+test('memberBytes predicts the encoded size of a member', async (t) => {
   const property = fc.property(members, (list) => {
     t.is(encodeMembers(list).length, 2 + list.reduce((sum, member) => sum + memberBytes(member), 0));
   });
-  fc.assert(property, { numRuns: 50 });
+  await fc.assert(property, { numRuns: 50 });
   t.pass();
 });
 
-test('gossip with too many members, an unknown state or nonzero reserved bytes is refused', (t) => {
+test('gossip with too many members, an unknown state or nonzero reserved bytes is refused', async (t) => {
   const many = new Uint8Array(2);
   viewOf(many).setUint16(0, GOSSIP_MEMBERS_MAX + 1, true);
   t.throws(() => decodeMembers(many, viewOf(many), 0, 2), { instanceOf: ProtocolError, message: /2050 members/ });
-  const [sample] = fc.sample(member, { numRuns: 1, seed: 1 });
+  const [sample] = await fc.sample(member, { numRuns: 1, seed: 1 });
   for (const [at, value, message] of [
     [2 + 32, 4, /state 4/],
     [2 + 33, 9, /health 9/],

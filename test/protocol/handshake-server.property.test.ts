@@ -1,6 +1,6 @@
 import { FRAME_HEADER_BYTES, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { cut, written } from '../harness/support/protocol-frames.js';
 import {
   clientHandshake,
@@ -79,7 +79,7 @@ test('a handshake message truncated at any length is refused', (t) => {
   t.is(toServer(server, cut(recording.proof, recording.proof.length - 1)).step.kind, 'failed');
 });
 
-test('a corrupted message fails the handshake without an exception on either side', (t) => {
+test('a corrupted message fails the handshake without an exception on either side', async (t) => {
   const opcodes = fc.constantFrom(Opcode.hello, Opcode.welcome, Opcode.proof, Opcode.ready, Opcode.get);
   const flags = fc.constantFrom(0, 0, 0, 1, 2, 3);
   const random = fc
@@ -95,7 +95,7 @@ test('a corrupted message fails the handshake without an exception on either sid
       for (const [at, mask] of edits) copy[at % copy.length] ^= mask;
       return copy;
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(random, edited), { minLength: 1, maxLength: 3 }), (frames) => {
       const server = serverHandshake({ random: randomFrom(31) });
       const client = clientHandshake({ random: randomFrom(32) });

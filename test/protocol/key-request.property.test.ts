@@ -29,7 +29,7 @@ import {
   writeQuorumGetReply,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { placed, viewOf, written } from '../harness/support/protocol-frames.js';
 import {
   decodeGetManyRequest,
@@ -56,8 +56,8 @@ const error = fc
   .tuple(fc.constantFrom('timeout' as const, 'bad-request' as const), fc.string({ maxLength: 30 }))
   .map(([code, message]) => new MemDbError(code, message, { node: 7 }));
 
-test('single-key requests round-trip, from strings or bytes', (t) => {
-  fc.assert(
+test('single-key requests round-trip, from strings or bytes', async (t) => {
+  await fc.assert(
     fc.property(
       wire,
       wire,
@@ -100,8 +100,8 @@ test('single-key requests round-trip, from strings or bytes', (t) => {
   );
 });
 
-test('a value reply round-trips', (t) => {
-  fc.assert(
+test('a value reply round-trips', async (t) => {
+  await fc.assert(
     fc.property(bytes, stamp, u32, (value, version, correlation) => {
       const source = placed(value);
       const frame = written((out) =>
@@ -127,8 +127,8 @@ test('a value reply round-trips', (t) => {
   );
 });
 
-test('batch requests round-trip', (t) => {
-  fc.assert(
+test('batch requests round-trip', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(wire, wire), { maxLength: 20 }), consistency, (entries, level) => {
       const gets = placed(
         written((out) =>
@@ -170,15 +170,15 @@ function plain(item: object): object {
   return { ...item, error: { code, outcome, retryable, node, message: message.replace(/\p{Cc}/gu, ' ') } };
 }
 
-test('batch replies round-trip', (t) => {
+test('batch replies round-trip', async (t) => {
   const failed = error.map((failure) => ({ kind: 'error' as const, error: failure }));
   const absent = stamp.map((version) => ({ kind: 'absent' as const, stamp: version }));
   const value = fc
     .tuple(stamp, bytes)
     .map(([version, found]) => ({ kind: 'value' as const, stamp: version, bytes: found }));
   const stored = stamp.map((version) => ({ kind: 'stored' as const, stamp: version }));
-  const check = (opcode: typeof Opcode.getMany | typeof Opcode.setMany, item: fc.Arbitrary<BatchItem>): void => {
-    fc.assert(
+  const check = async (opcode: typeof Opcode.getMany | typeof Opcode.setMany, item: fc.Arbitrary<BatchItem>) => {
+    await fc.assert(
       fc.property(fc.array(item, { maxLength: 20 }), (items) => {
         const { bytes, view, start, end } = placed(written((out) => writeBatchReply(out, opcode, 1, 2, 3, items)));
         t.deepEqual(decodeBatchReply(bytes, view, start, end, opcode).map(plain), items.map(plain));
@@ -186,11 +186,11 @@ test('batch replies round-trip', (t) => {
       { numRuns: 100 },
     );
   };
-  check(Opcode.getMany, fc.oneof(value, absent, failed));
-  check(Opcode.setMany, fc.oneof(stored, absent, failed));
+  await check(Opcode.getMany, fc.oneof(value, absent, failed));
+  await check(Opcode.setMany, fc.oneof(stored, absent, failed));
 });
 
-test('quorumGet replies round-trip', (t) => {
+test('quorumGet replies round-trip', async (t) => {
   const response = fc.oneof(
     nodeNumber.map((node) => ({ node, kind: 'same' as const })),
     fc.tuple(nodeNumber, stamp, bytes).map(([node, version, found]) => ({
@@ -209,7 +209,7 @@ test('quorumGet replies round-trip', (t) => {
     expiresAtMs: fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 53 - 1 })),
     responses: fc.array(response, { maxLength: 7 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(reply, (given) => {
       const { bytes, view, start, end } = placed(written((out) => writeQuorumGetReply(out, 1, 2, 3, given)));
       const back = decodeQuorumGetReply(bytes, view, start, end);
@@ -235,13 +235,13 @@ const decoders: Readonly<Record<string, (bytes: Uint8Array, view: DataView, star
 };
 
 for (const [name, decode] of Object.entries(decoders)) {
-  test(`a ${name} of random bytes is read or refused by ProtocolError, never read beyond its end`, (t) => {
+  test(`a ${name} of random bytes is read or refused by ProtocolError, never read beyond its end`, async (t) => {
     const small = fc.oneof(fc.integer({ min: 0, max: 4 }), fc.integer({ min: 0, max: 255 }));
     const garbage = fc.oneof(
       fc.uint8Array({ maxLength: 120 }),
       fc.array(small, { maxLength: 120 }).map((list) => Uint8Array.from(list)),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(garbage, (body) => {
         const { bytes, view, start, end } = placed(body);
         try {
@@ -263,7 +263,7 @@ for (const [name, decode] of Object.entries(decoders)) {
   });
 }
 
-test('any text given as a URL is parsed or refused with a MemDbError', (t) => {
+test('any text given as a URL is parsed or refused with a MemDbError', async (t) => {
   const parts = fc.constantFrom(
     'memdb://',
     'app',
@@ -279,7 +279,7 @@ test('any text given as a URL is parsed or refused with a MemDbError', (t) => {
     'tls',
     '9',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),
@@ -297,8 +297,8 @@ test('any text given as a URL is parsed or refused with a MemDbError', (t) => {
   );
 });
 
-test('an outgoing buffer holds the bytes of any sequence of appends', (t) => {
-  fc.assert(
+test('an outgoing buffer holds the bytes of any sequence of appends', async (t) => {
+  await fc.assert(
     fc.property(fc.array(wire, { maxLength: 60 }), (parts) => {
       const out = new OutgoingBuffer();
       for (const part of parts) {

@@ -47,7 +47,7 @@ import {
   serialValueOffset,
 } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { viewOf } from '../harness/support/protocol-frames.js';
 
 const counter = fc.maxSafeNat();
@@ -92,8 +92,8 @@ const states: fc.Arbitrary<SerialState> = fc
     };
   });
 
-test('the encoded Paxos state of a key reads back the same, as a whole and through field accessors', (t) => {
-  fc.assert(
+test('the encoded Paxos state of a key reads back the same, as a whole and through field accessors', async (t) => {
+  await fc.assert(
     fc.property(states, fc.nat(7), (state, before) => {
       const body = encodeSerialState(state);
       const bytes = new Uint8Array(before + body.length);
@@ -111,7 +111,7 @@ test('the encoded Paxos state of a key reads back the same, as a whole and throu
   );
 });
 
-test('an encoded list of recent operations round-trips, and each can be looked up by its id', (t) => {
+test('an encoded list of recent operations round-trips, and each can be looked up by its id', async (t) => {
   const several = fc.uniqueArray(operation, { minLength: 1, maxLength: 9, selector: ({ id }) => JSON.stringify(id) });
   const property = fc.property(several, fc.nat(9), (operations, seed) => {
     const last = operations[operations.length - 1];
@@ -125,7 +125,7 @@ test('an encoded list of recent operations round-trips, and each can be looked u
     t.is(highestAwaited(packed, dropped), Math.max(0, ...awaited.map(({ id }) => id.sequence)));
     t.is(oldestCounter(packed), before.find(({ stamp }) => stamp.counter !== 0)?.stamp.counter ?? 0);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test('an encoded Paxos state is refused if one of its operations has a nonzero reserved byte', (t) => {
@@ -137,8 +137,8 @@ test('an encoded Paxos state is refused if one of its operations has a nonzero r
   t.false(isSerialState(viewOf(bytes), 0, bytes.length, 0));
 });
 
-test('an encoded Paxos state that is truncated before its value is refused', (t) => {
-  fc.assert(
+test('an encoded Paxos state that is truncated before its value is refused', async (t) => {
+  await fc.assert(
     fc.property(states, (state) => {
       const bytes = encodeSerialState(state);
       const { counter: accepted, node } = state.accepted;
@@ -151,7 +151,7 @@ test('an encoded Paxos state that is truncated before its value is refused', (t)
   );
 });
 
-test('the Paxos state of a counter is distinguished from other states, both decoded and encoded', (t) => {
+test('the Paxos state of a counter is distinguished from other states, both decoded and encoded', async (t) => {
   const property = fc.property(states, fc.integer({ min: -1, max: 1 }), (state, more) => {
     const length = REGISTER_NUMBER_BYTES * (1 + countOperations(state.operations)) + more;
     const isValue = state.content === SerialContent.value;
@@ -161,7 +161,7 @@ test('the Paxos state of a counter is distinguished from other states, both deco
     t.is(isRegisterState(shaped), isRegister);
     t.is(isRegisterShape(viewOf(bytes), 0, bytes.length), isRegister);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 const key = fc.uint8Array({ minLength: 1, maxLength: 20 });
@@ -182,7 +182,7 @@ function roundTrips<T>(
   decode: (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown,
   tail: (value: T) => number,
 ): void {
-  test(`${name} round-trips, and is refused when truncated`, (t) => {
+  test(`${name} round-trips, and is refused when truncated`, async (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
       dirtyPool();
       const body = encode(written);
@@ -193,7 +193,7 @@ function roundTrips<T>(
         throws(() => decode(bytes, viewOf(bytes), before, end), ProtocolError);
       }
     });
-    fc.assert(property, { numRuns: 60 });
+    await fc.assert(property, { numRuns: 60 });
   });
 }
 

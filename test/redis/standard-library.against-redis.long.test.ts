@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from '../harness/support/seed.js';
 import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { PASSWORD, startNodeClient } from './support/node-client.js';
@@ -32,9 +32,9 @@ function againstRedis(
   });
 }
 
-function* batchesOf(scripts: fc.Arbitrary<string>): Generator<string[]> {
+async function* batchesOf(scripts: fc.Arbitrary<string>): AsyncGenerator<string[]> {
   for (let first = 0; first < SCRIPTS; first += BATCH) {
-    yield fc.sample(scripts, { seed: (SEED * 1e6 + first) | 0, numRuns: BATCH, unbiased: true });
+    yield await fc.sample<string>(scripts, { seed: (SEED * 1e6 + first) | 0, numRuns: BATCH, plugins: [fc.unbiased()] });
   }
 }
 
@@ -66,7 +66,7 @@ againstRedis('random Lua string, math and table calls give the same results as i
   const count = (what: string): void => {
     counts[what] = (counts[what] ?? 0) + 1;
   };
-  for (const scripts of batchesOf(libraryScripts)) {
+  for await (const scripts of batchesOf(libraryScripts)) {
     const [memdb, redis] = await ask(scripts.map((script) => ['eval', script, '0']));
     await ask([['script', 'flush']]);
     for (const [index, script] of scripts.entries()) {
@@ -110,7 +110,7 @@ againstRedis('random cjson, cmsgpack, struct and bit calls give the same results
   const differences: object[] = [];
   const succeeded = new Set<string>();
   let [calls, errors] = [0, 0];
-  for (const scripts of batchesOf(codecScripts)) {
+  for await (const scripts of batchesOf(codecScripts)) {
     const [memdb, redis] = await ask(scripts.map((script) => ['eval', script, '0']));
     await ask([['script', 'flush']]);
     for (const [index, script] of scripts.entries()) {
@@ -133,7 +133,7 @@ againstRedis('random cjson, cmsgpack, struct and bit calls give the same results
 againstRedis('random return values of scripts are converted to the same replies as in Redis', async (t, ask) => {
   const differences: object[] = [];
   let version = '3';
-  for (const scripts of batchesOf(replyScripts)) {
+  for await (const scripts of batchesOf(replyScripts)) {
     version = version === '2' ? '3' : '2';
     await ask([
       ['hello', version],

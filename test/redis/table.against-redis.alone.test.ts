@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { PASSWORD, startNodeClient } from './support/node-client.js';
 import { conversations, type Known, NEW_COMMANDS } from './support/random-commands.js';
@@ -36,7 +36,7 @@ test('MemDB answers random commands as Redis does', async (t) => {
   const servers = [await startNodeClient(t), redis];
   const known = await knownCommands(redis);
   let sent = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom('2', '3'),
     fc.boolean(),
     conversations(known),
@@ -50,7 +50,7 @@ test('MemDB answers random commands as Redis does', async (t) => {
       sent += commands.length;
     },
   );
-  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
+  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH) });
   t.log(`${sent} commands`);
   t.pass();
 });

@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { clientAt, PASSWORD, startCluster } from './support/node-client.js';
 import { ATOMIC_CONVERSATIONS } from './support/random-atomic-commands.js';
@@ -28,7 +28,7 @@ async function compare(
   t.teardown(() => redis.close());
   const clients = await Promise.all((await startCluster(t, NODES)).map((node) => clientAt(t, node.redisPort)));
   let sent = 0;
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.record({
       version: fc.constantFrom('2', '3'),
       isPipelined: fc.boolean(),
@@ -54,7 +54,7 @@ async function compare(
       sent += commands.length;
     },
   );
-  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
+  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH) });
   t.log(`${sent} commands`);
   t.pass();
 }

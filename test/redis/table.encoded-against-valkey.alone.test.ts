@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RealNode } from '../harness/support/real-node.js';
 import { startRedisOnSocket, whyNoRedis } from '../system/e2e/redis-process.js';
 import { clientAt, PASSWORD } from './support/node-client.js';
@@ -73,7 +73,7 @@ for (const database of ['0', '16']) {
     test.serial(`database ${database} answers random commands on ${subject} as Valkey does`, async (t) => {
       const servers = await bothServers(t);
       if (servers === undefined) return;
-      const property = fc.asyncProperty(fc.constantFrom('2', '3'), conversations, (version, commands) =>
+      const property = fc.property(fc.constantFrom('2', '3'), conversations, (version, commands) =>
         compare(
           servers,
           [
@@ -83,7 +83,7 @@ for (const database of ['0', '16']) {
           commands,
         ),
       );
-      await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
+      await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH) });
       t.pass();
     });
   }

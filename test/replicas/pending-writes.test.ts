@@ -1,12 +1,12 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PendingWrites } from '../../src/replicas/pending-writes.js';
 import { Request } from '../../src/requests/request.js';
 import { Segment } from '../../src/storage/log/segment.js';
 import { ReplySink } from '../harness/support/reply-sink.js';
 
-test('the ring of pending writes agrees with a plain list, across growth and wrap-around', (t) => {
-  fc.assert(
+test('the ring of pending writes agrees with a plain list, across growth and wrap-around', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: -4, max: 6 }), { maxLength: 800, size: 'max' }), (moves) => {
       const queue = new PendingWrites();
       const list: number[] = [];

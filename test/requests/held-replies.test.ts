@@ -1,11 +1,11 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NO_DEADLINE } from '../../src/requests/deadlines.js';
 import { HeldReplies } from '../../src/requests/held-replies.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 
-test('replies that wait for a log sync are sent intact and in order, as soon as their records are durable', (t) => {
-  fc.assert(
+test('replies that wait for a log sync are sent intact and in order, as soon as their records are durable', async (t) => {
+  await fc.assert(
     fc.property(
       fc.array(fc.record({ step: fc.nat(3), bytes: fc.uint8Array({ maxLength: 300 }), durable: fc.nat(4) }), {
         minLength: 1,

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fairShares, movement, place, type RingNode } from 'hash-ring-ts';
 import { fewestTransfers } from './support/ring-fewest-transfers.js';
 import {
@@ -48,8 +48,8 @@ test('growing node by node from 3 to 20, every join copies exactly the slots of 
   }
 });
 
-test('a join moves at most 1.1 times the necessary number of replicas, whatever the node weights', (t) => {
-  fc.assert(
+test('a join moves at most 1.1 times the necessary number of replicas, whatever the node weights', async (t) => {
+  await fc.assert(
     fc.property(separateNodes(8, 16), (nodes) => {
       const before = nodes.slice(1);
       fc.pre(noneIsInMost(before) && noneIsInMost(nodes));
@@ -59,8 +59,8 @@ test('a join moves at most 1.1 times the necessary number of replicas, whatever 
   t.pass();
 });
 
-test('a leave moves at most 1.1 times what the node held, if no fair share exceeds half', (t) => {
-  fc.assert(
+test('a leave moves at most 1.1 times what the node held, if no fair share exceeds half', async (t) => {
+  await fc.assert(
     fc.property(separateNodes(8, 16), (nodes) => {
       const after = nodes.slice(1);
       fc.pre(noneIsInMost(nodes) && noneIsInMost(after));
@@ -72,8 +72,8 @@ test('a leave moves at most 1.1 times what the node held, if no fair share excee
   t.pass();
 });
 
-test('with any hosts, zones and weights a join or leave moves the minimum possible number of replicas', (t) => {
-  fc.assert(
+test('with any hosts, zones and weights a join or leave moves the minimum possible number of replicas', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded, 3), arbitraryReplicas, fc.boolean(), (nodes, replicas, join) => {
       const [before, after] = join ? [nodes.slice(1), nodes] : [nodes, nodes.slice(1)];
       const { placement, next, moved } = reconfigure(before, after, 32, replicas);
@@ -84,8 +84,8 @@ test('with any hosts, zones and weights a join or leave moves the minimum possib
   t.pass();
 });
 
-test('many joins and leaves at once move the minimum possible number of replicas', (t) => {
-  fc.assert(
+test('many joins and leaves at once move the minimum possible number of replicas', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, fresh, replicas) => {
       const after = changedNodes(before, fresh);
       const { placement, next, moved } = reconfigure(before, after, 32, replicas);
@@ -95,8 +95,8 @@ test('many joins and leaves at once move the minimum possible number of replicas
   t.pass();
 });
 
-test('the number of replicas moved is never below the reported lower bound, the net gain of the nodes', (t) => {
-  fc.assert(
+test('the number of replicas moved is never below the reported lower bound, the net gain of the nodes', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, after, replicas) => {
       const { moved, necessary } = reconfigure(before, after, 64, replicas);
       return necessary <= moved && moved <= 64 * Math.min(replicas, after.length);

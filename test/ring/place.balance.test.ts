@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fairShares, place } from 'hash-ring-ts';
 import {
   arbitraryNodes,
@@ -11,8 +11,8 @@ import {
   separateNodes,
 } from './support/ring-topologies.js';
 
-test('every node holds its fair share of the slots, rounded down or up', (t) => {
-  fc.assert(
+test('every node holds its fair share of the slots, rounded down or up', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryPartitions, arbitraryReplicas, (nodes, partitions, replicas) => {
       const shares = fairShares(nodes, replicas);
       for (const [index, load] of [...loadsOf(place({ nodes, partitions, replicas }), nodes).values()].entries()) {
@@ -34,9 +34,9 @@ test('with 256 partitions on up to 25 equal nodes no node holds more than 5 % ov
   }
 });
 
-test('load stays balanced after any sequence of joins and leaves', (t) => {
+test('load stays balanced after any sequence of joins and leaves', async (t) => {
   const step = fc.record({ join: fc.boolean(), which: fc.nat() });
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryNodes(crowded, 4), fc.array(step, { minLength: 1, maxLength: 12 }), (pool, steps) => {
       let nodes = pool.slice(0, 2);
       let placement = place({ nodes, partitions: 64, replicas: 3 });
@@ -58,8 +58,8 @@ test('load stays balanced after any sequence of joins and leaves', (t) => {
   t.pass();
 });
 
-test('each node is first, and second, in a fair share of the preference lists that include it', (t) => {
-  fc.assert(
+test('each node is first, and second, in a fair share of the preference lists that include it', async (t) => {
+  await fc.assert(
     fc.property(separateNodes(3, 16), (nodes) => {
       const placement = place({ nodes, partitions: 256, replicas: 3 });
       const loads = loadsOf(placement, nodes);
@@ -75,8 +75,8 @@ test('each node is first, and second, in a fair share of the preference lists th
   t.pass();
 });
 
-test('fair shares of partitions are proportional to weight, up to the replica limit of a node, host or zone', (t) => {
-  fc.assert(
+test('fair shares of partitions are proportional to weight, up to the replica limit of a node, host or zone', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryReplicas, (nodes, replicas) => {
       const shares = fairShares(nodes, replicas);
       const total = shares.reduce((sum, share) => sum + share, 0);

@@ -1,10 +1,10 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { place } from 'hash-ring-ts';
 import { arbitraryNodes, crowded, idsOf, ownersOf } from './support/ring-topologies.js';
 
-test('the table does not depend on the order in which nodes are given, before or after a reconfiguration', (t) => {
-  fc.assert(
+test('the table does not depend on the order in which nodes are given, before or after a reconfiguration', async (t) => {
+  await fc.assert(
     fc.property(
       arbitraryNodes(crowded, 2).chain((nodes) => {
         return fc.record({
@@ -31,8 +31,8 @@ test('the table does not depend on the order in which nodes are given, before or
   t.pass();
 });
 
-test('recomputing the placement for unchanged nodes returns the same table', (t) => {
-  fc.assert(
+test('recomputing the placement for unchanged nodes returns the same table', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded), (nodes) => {
       const placement = place({ nodes, partitions: 64, replicas: 3 });
       const again = place({ nodes, partitions: 64, replicas: 3, previous: { ids: idsOf(nodes), placement } });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { fairShares, place, placeInCopysets, type RingNode } from 'hash-ring-ts';
 import {
   arbitraryNodes,
@@ -39,8 +39,8 @@ function checkSpread(nodes: readonly RingNode[], replicas: number, rows: readonl
   });
 }
 
-test('replicas of a partition are on distinct nodes, on distinct machines if possible, and spread over zones', (t) => {
-  fc.assert(
+test('replicas of a partition are on distinct nodes, on distinct machines if possible, and spread over zones', async (t) => {
+  await fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryPartitions, arbitraryReplicas, (nodes, partitions, replicas) => {
       return checkSpread(nodes, replicas, ownersOf(place({ nodes, partitions, replicas }), nodes));
     }),
@@ -48,8 +48,8 @@ test('replicas of a partition are on distinct nodes, on distinct machines if pos
   t.pass();
 });
 
-test('the placement rules hold after a reconfiguration from any topology to any other', (t) => {
-  fc.assert(
+test('the placement rules hold after a reconfiguration from any topology to any other', async (t) => {
+  await fc.assert(
     fc.property(
       arbitraryNodes(crowded),
       arbitraryNodes(crowded),
@@ -66,9 +66,9 @@ test('the placement rules hold after a reconfiguration from any topology to any 
   t.pass();
 });
 
-test('copysets keep the placement rules and the fair shares, from any topology to any other, in any order of nodes', (t) => {
+test('copysets keep the placement rules and the fair shares, from any topology to any other, in any order of nodes', async (t) => {
   const many = arbitraryNodes({ ...crowded, hostsMax: 16 }, 6);
-  fc.assert(
+  await fc.assert(
     fc.property(many, many, arbitraryPartitions, arbitraryReplicas, (before, fresh, partitions, replicas) => {
       const placement = placeInCopysets({ nodes: before, partitions, replicas: 3 });
       const rest = { partitions, replicas, previous: { ids: idsOf(before), placement } };

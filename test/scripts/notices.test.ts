@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { bundledPackages, filesIn } from '../../scripts/release/bundled-packages.js';
-import { nodeDependencies } from '../../scripts/release/debian-control.js';
 import { noticesOf } from '../../scripts/release/notices.js';
 import { root } from '../../scripts/release/staging.js';
 
@@ -42,15 +41,6 @@ test('the release fails if the licence text or copyright holder of a bundled pac
   };
   t.throws(noticesFor('Zlib'), { message: /^bare 1.0.0 \(Zlib\) has no licence file/ });
   t.throws(noticesFor('MIT'), { message: /names no copyright holder/ });
-});
-
-test('the Debian package requires exactly the Node.js versions listed under engines in package.json', (t) => {
-  t.deepEqual(nodeDependencies('^20.19 || ^22.20 || >=24.12'), [
-    'nodejs (>= 20.19)',
-    'nodejs (<< 21) | nodejs (>= 22.20)',
-    'nodejs (<< 23) | nodejs (>= 24.12)',
-  ]);
-  t.throws(() => nodeDependencies('~20.19 || >=22'), { message: /cannot turn/ });
 });
 
 test('the systemd unit keeps the server running when one of its child processes is OOM-killed', (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AnsweredIds } from '../../src/serial/answered-ids.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 
@@ -18,7 +18,7 @@ test('the range of operation ids reported as answered grows even if the answers 
   t.like(begin(ids, 16), { answeredAbove: 10, answeredUpTo: 13 });
 });
 
-test('the range of answered ids never includes an id that is in flight, or ended without an answer', (t) => {
+test('the range of answered ids never includes an id that is in flight, or ended without an answer', async (t) => {
   const step = fc.oneof(fc.constant(undefined), fc.tuple(fc.nat(), fc.constantFrom(true, true, true, false)));
   const property = fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
     const ids = new AnsweredIds(0);
@@ -36,5 +36,5 @@ test('the range of answered ids never includes an id that is in flight, or ended
     }
     return true;
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(() => fc.assert(property));
 });

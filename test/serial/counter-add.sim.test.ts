@@ -1,6 +1,6 @@
 import { MemDbError } from '@memdb/client';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expiryOfSerialAdd, TIMES_PER_LIFETIME_MAX } from '../../src/counters/lifetime.js';
 import { RegisterParts } from '../../src/model/register-parts.js';
 import { Span } from '../../src/model/span.js';
@@ -17,7 +17,7 @@ const THREE = { nodes: 3 };
 const FIVE = { max: 5n };
 const sums = () => ({ parts: new RegisterParts(), plain: new PlainSums() });
 
-test('a serial add is rounded up by at most a sixteenth, and one lifetime has few expiries', (t) => {
+test('a serial add is rounded up by at most a sixteenth, and one lifetime has few expiries', async (t) => {
   const property = fc.property(fc.integer({ min: 1e12, max: 2e12 }), fc.nat(30), fc.nat(999), (nowMs, bits, more) => {
     const ttlMs = 2 ** bits + more;
     const extraMs = expiryOfSerialAdd(nowMs, ttlMs) - nowMs - ttlMs;
@@ -26,7 +26,7 @@ test('a serial add is rounded up by at most a sixteenth, and one lifetime has fe
     );
     return extraMs >= 0 && extraMs <= ttlMs / 16 && new Set(times).size <= TIMES_PER_LIFETIME_MAX;
   });
-  t.notThrows(() => fc.assert(property));
+  await t.notThrowsAsync(() => fc.assert(property));
 });
 
 test('a limiter admits no more while the clocks of the nodes differ', (t) => {

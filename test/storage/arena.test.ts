@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Arena, roundUpToMemoryPages } from '../../src/storage/log/arena.js';
 
 const ARENA_BYTES = 64 * 4096;
@@ -15,8 +15,8 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 200 },
 );
 
-test('allocations from an arena never overlap, and the arena is empty again once all are freed', (t) => {
-  fc.assert(
+test('allocations from an arena never overlap, and the arena is empty again once all are freed', async (t) => {
+  await fc.assert(
     fc.property(steps, (plan) => {
       const arena = new Arena(ARENA_BYTES);
       /** The oracle: which piece each page belongs to, and whether it was ever in use. */

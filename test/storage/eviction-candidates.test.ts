@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../../src/model/record.js';
 import { compareVersions } from '../../src/model/version-order.js';
 import { ALL_BUCKETS } from '../../src/storage/index/partition-digests.js';
@@ -53,30 +53,34 @@ test('eviction spares a recently written key for one sweep, and a recently read 
   t.deepEqual(pass(world), keys);
 });
 
-test('a key stays marked as recently used when the index grows and other keys are purged', (t) => {
-  fc.assert(
-    fc.property(fc.integer({ min: 1, max: 400 }), fc.infiniteStream(fc.nat(9)), (count, dice) => {
-      const world = tracked();
-      const used = new Set<string>();
-      const present = new Set<string>();
-      for (let index = 0; index < count; index++) world.set(`old ${index}`, 'v', index + 1);
-      for (let index = 0; index < count; index++) present.add(`old ${index}`);
-      pass(world);
-      for (let index = 0; index < count; index++) {
-        const key = `old ${index}`;
-        const die = dice.next().value;
-        if (die < 3) {
-          world.get(key);
-          used.add(key);
-        } else if (die < 5) {
-          world.delete(key, 10_000 + index);
-          present.delete(key);
+test('a key stays marked as recently used when the index grows and other keys are purged', async (t) => {
+  await fc.assert(
+    fc.property(
+      fc.integer({ min: 1, max: 400 }),
+      fc.iterator(fc.nat(9), { minLength: Number.POSITIVE_INFINITY }),
+      (count, dice) => {
+        const world = tracked();
+        const used = new Set<string>();
+        const present = new Set<string>();
+        for (let index = 0; index < count; index++) world.set(`old ${index}`, 'v', index + 1);
+        for (let index = 0; index < count; index++) present.add(`old ${index}`);
+        pass(world);
+        for (let index = 0; index < count; index++) {
+          const key = `old ${index}`;
+          const die = dice.next().value as number;
+          if (die < 3) {
+            world.get(key);
+            used.add(key);
+          } else if (die < 5) {
+            world.delete(key, 10_000 + index);
+            present.delete(key);
+          }
         }
-      }
-      world.purge();
-      for (let index = 0; index < count * 2; index++) world.set(`new ${index}`, 'v', 20_000 + index);
-      t.deepEqual(pass(world), [...present].filter((key) => !used.has(key)).sort());
-    }),
+        world.purge();
+        for (let index = 0; index < count * 2; index++) world.set(`new ${index}`, 'v', 20_000 + index);
+        t.deepEqual(pass(world), [...present].filter((key) => !used.has(key)).sort());
+      },
+    ),
     { numRuns: 30 },
   );
 });
@@ -116,7 +120,7 @@ test('an eviction deletes only the version that it targeted, in either arrival o
   }
 });
 
-test('versions are totally ordered, so replicas agree in whatever order they receive them', (t) => {
+test('versions are totally ordered, so replicas agree in whatever order they receive them', async (t) => {
   const version = fc.record({
     counter: fc.integer({ min: 0, max: 3 }),
     node: fc.integer({ min: 1, max: 2 }),
@@ -125,14 +129,14 @@ test('versions are totally ordered, so replicas agree in whatever order they rec
   type Version = { counter: number; node: number; kind: number };
   const order = (a: Version, b: Version): number =>
     Math.sign(compareVersions(a.counter, a.node, a.kind, b.counter, b.node, b.kind));
-  fc.assert(
+  await fc.assert(
     fc.property(version, version, version, (a, b, c) => {
       t.is(order(a, b), -order(b, a) + 0);
       t.is(order(a, b) === 0, a.counter === b.counter && a.node === b.node && a.kind === b.kind);
       if (order(a, b) >= 0 && order(b, c) >= 0) t.true(order(a, c) >= 0);
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(version, { minLength: 1, maxLength: 6 }), fc.func(fc.nat()), (versions, shuffle) => {
       const shuffled = [...versions].sort((a, b) => shuffle(a) - shuffle(b));
       const held = [versions, shuffled].map((each) => {

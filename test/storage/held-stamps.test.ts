@@ -1,11 +1,11 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HeldStamps } from '../../src/storage/index/held-stamps.js';
 
-test('a replica is never wrong about a stamp that it has held or has not, though it may be unsure', (t) => {
+test('a replica is never wrong about a stamp that it has held or has not, though it may be unsure', async (t) => {
   const stamp = fc.tuple(fc.nat(3), fc.integer({ min: 1, max: 3 }), fc.nat(2));
   const seen = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(stamp), stamp, (noted, asked) => {
       const stamps = new HeldStamps();
       const named = ([lap, slot, node]: number[]) => [lap * 32_749 + slot, node] as const;

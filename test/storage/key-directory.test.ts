@@ -1,12 +1,12 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { contentHash } from '../../src/model/content-hash.js';
 import { RecordKind } from '../../src/model/record.js';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import type { Store } from '../../src/storage/store.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
 
-test('the index matches a reference Map despite hash collisions and out-of-order timestamps', (t) => {
+test('the index matches a reference Map despite hash collisions and out-of-order timestamps', async (t) => {
   const write = fc.record({
     key: fc.nat(60),
     counter: fc.integer({ min: 1, max: 200 }),
@@ -15,7 +15,7 @@ test('the index matches a reference Map despite hash collisions and out-of-order
   });
   // Few bits: many keys share all of their hash, and whole partitions share the rest.
   const hashes = fc.constantFrom(0, 1, 0xff, 0xf0000000, 0x80000001, 0xffffffff);
-  fc.assert(
+  await fc.assert(
     fc.property(hashes, fc.constantFrom(1, 2, 256), fc.array(write, { maxLength: 300 }), (mask, partitions, writes) => {
       const world = new StorageWorld(1, { durability: 'none', partitions });
       world.hash = (key) => (Math.imul(key.length * 31 + key.charCodeAt(0), 0x9e3779b1) & mask) >>> 0;
@@ -44,14 +44,14 @@ test('the index matches a reference Map despite hash collisions and out-of-order
   );
 });
 
-test('the fast path appendForLookedUpKey stores exactly the same bytes as append', (t) => {
+test('the fast path appendForLookedUpKey stores exactly the same bytes as append', async (t) => {
   const write = fc.record({
     key: fc.nat(12),
     value: fc.option(fc.string({ maxLength: 40 }), { nil: undefined }),
     expires: fc.boolean(),
   });
   const hashes = fc.constantFrom(0, 0xf0000001, 0xffffffff);
-  fc.assert(
+  await fc.assert(
     fc.property(hashes, fc.array(write, { maxLength: 80 }), (mask, writes) => {
       const [known, searched] = [1, 2].map(() => new StorageWorld(1, { durability: 'none' }));
       for (const world of [known, searched]) world.hash = (key) => (Math.imul(key.length, 0x9e3779b1) & mask) >>> 0;
@@ -120,8 +120,8 @@ test('the hash tables of the index grow without losing a key', (t) => {
   t.true(indexBytes / count > 9.9 && indexBytes / count < 12.6, `${indexBytes / count} bytes a key`);
 });
 
-test('rebuilding the index for another partition count or hash seed loses no key', (t) => {
-  fc.assert(
+test('rebuilding the index for another partition count or hash seed loses no key', async (t) => {
+  await fc.assert(
     fc.property(fc.integer(), fc.constantFrom(1, 8, 1024), (seed, partitions) => {
       const world = new StorageWorld(3, { durability: 'none' });
       for (let key = 0; key < 200; key++) world.set(`key ${key % 150}`, `${key}`, key + 1);
@@ -141,8 +141,8 @@ test('rebuilding the index for another partition count or hash seed loses no key
   );
 });
 
-test('the content hash matches a BigInt reference implementation of XXH32, and changes if any word changes', (t) => {
-  fc.assert(
+test('the content hash matches a BigInt reference implementation of XXH32, and changes if any word changes', async (t) => {
+  await fc.assert(
     fc.property(fc.array(fc.integer(), { maxLength: 40 }), fc.nat(39), fc.integer(), (words, index, other) => {
       const view = new DataView(new Int32Array([...words]).buffer);
       const hash = contentHash(view, 0, view.byteLength);

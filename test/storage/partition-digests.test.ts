@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import type { Store } from '../../src/storage/store.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
@@ -33,7 +33,7 @@ function newest(list: readonly Version[]): string {
   return [...held].sort(([a], [b]) => a - b).join();
 }
 
-test('digest tables are equal exactly when the newest versions are, in any arrival order', (t) => {
+test('digest tables are equal exactly when the newest versions are, in any arrival order', async (t) => {
   const property = fc.property(versions, versions, fc.nat(), (left, extra, turn) => {
     const one = new StorageWorld(1, { durability: 'none', partitions: PARTITIONS });
     const other = new StorageWorld(2, { durability: 'none', partitions: PARTITIONS });
@@ -44,10 +44,10 @@ test('digest tables are equal exactly when the newest versions are, in any arriv
     for (const version of extra) apply(other, version);
     t.is(tables(one.store) === tables(other.store), newest(left) === newest([...left, ...extra]));
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
-test('digest tables are the same after recovery', (t) => {
+test('digest tables are the same after recovery', async (t) => {
   const property = fc.property(versions, (list) => {
     const world = new StorageWorld(3, { partitions: PARTITIONS });
     for (const version of list) apply(world, version);
@@ -57,5 +57,5 @@ test('digest tables are the same after recovery', (t) => {
     world.open();
     t.is(tables(world.store), before);
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });

@@ -1,6 +1,6 @@
 import { partitionOfHash } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
@@ -52,8 +52,8 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('churn'), key: fc.nat(0), counter: fc.constant(0) }) },
 );
 
-test('writes made after a partition was dropped survive crashes and compaction, even with older timestamps', (t) => {
-  fc.assert(
+test('writes made after a partition was dropped survive crashes and compaction, even with older timestamps', async (t) => {
+  await fc.assert(
     fc.property(fc.nat(1000), fc.array(step, { minLength: 5, maxLength: 40 }), (seed, steps) => {
       const world = new StorageWorld(seed, { partitions: PARTITIONS });
       const held = new Held();

@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { NO_WATERMARK, type Watermark } from '../../src/storage/index/watermarks.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
@@ -173,7 +173,7 @@ test('a tombstone older than the last purge still deletes its key, but is left o
   t.false(world.find('k'));
 });
 
-test('the index matches a reference Map after random writes, deletions and purges', (t) => {
+test('the index matches a reference Map after random writes, deletions and purges', async (t) => {
   const step = fc.record({ key: fc.nat(80), kind: fc.constantFrom('set', 'delete', 'purge') });
   const property = fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
     const world = new StorageWorld(10, { ...ONE, durability: 'none' });
@@ -198,5 +198,5 @@ test('the index matches a reference Map after random writes, deletions and purge
     const { keys, tombstones } = world.store.stats();
     t.is(keys + tombstones, model.size);
   });
-  fc.assert(property, { numRuns: 150 });
+  await fc.assert(property, { numRuns: 150 });
 });

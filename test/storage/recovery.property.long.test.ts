@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { StorageError } from '../../src/storage/log/storage-error.js';
 import { bytesOf, StorageWorld } from '../harness/support/storage-world.js';
 
@@ -54,8 +54,8 @@ class Model {
 }
 
 for (const durability of ['sync', 'interval'] as const) {
-  test(`${durability}: a crash at any moment leaves a prefix of the log that holds all that was durable`, (t) => {
-    fc.assert(
+  test(`${durability}: a crash at any moment leaves a prefix of the log that holds all that was durable`, async (t) => {
+    await fc.assert(
       fc.property(fc.integer(), fc.array(step, { minLength: 5, maxLength: 80 }), (seed, steps) => {
         const world = new StorageWorld(seed, { durability, syncIntervalMs: 5 });
         const model = new Model();

@@ -1,6 +1,6 @@
 import { LOG_PREFIXES_MAX, textBytes } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { commonPrefix, coveringPrefixes, PrefixSet } from '../../src/watch/prefix-set.js';
 
 const text = (maxLength: number): fc.Arbitrary<string> =>
@@ -11,8 +11,8 @@ function matcherOf(prefixes: readonly string[]): (name: string) => boolean {
   return (name) => set.matches(textBytes(`..${name}a`), 2, name.length);
 }
 
-test('a small prefix set matches exactly the keys that begin with one of its prefixes', (t) => {
-  fc.assert(
+test('a small prefix set matches exactly the keys that begin with one of its prefixes', async (t) => {
+  await fc.assert(
     fc.property(fc.array(text(4), { maxLength: 12 }), text(5), (prefixes, name) => {
       t.is(
         matcherOf(prefixes)(name),

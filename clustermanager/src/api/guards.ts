@@ -45,7 +45,7 @@ export function checkUnambiguous({ req, env }: Context<ApiEnvironment>): void {
     if (!escapes.every(isDecodable)) throw badRequest(`The query must be UTF-8, percent-encoded. ${BINARY_KEY_ADVICE}`);
   }
   if (target.includes('&')) {
-    const [twice] = Object.entries(req.queries()).find(([, values]) => values.length > 1) ?? [];
+    const [twice] = Object.entries(req.queries()).find(([, values = []]) => values.length > 1) ?? [];
     if (twice !== undefined) throw badRequest(`The option ${JSON.stringify(twice)} is given twice; keep one.`);
   }
   if (req.method === 'PUT' || req.method === 'POST') checkUnencodedFullBody(req.raw.headers);

@@ -34,9 +34,27 @@ export function validate<Schema extends z.ZodType>(schema: Schema, given: unknow
 }
 
 /** Defines an OpenAPI route. By default it requires a bearer token and accepts no query parameters. */
-export function route<Path extends string, Config extends Omit<RouteConfig, 'path'> & { path: Path }>(config: Config) {
-  const defaults: Partial<RouteConfig> = { security: [{ bearer: [] }], request: { query: noQuery } };
+export function route<Path extends string, Config extends Omit<RouteConfig, 'path'> & { path: Path }>(
+  config: Parameters<typeof createRoute<Path, Config>>[0],
+) {
+  const defaults: Pick<RouteConfig, 'security' | 'request'> = {
+    security: [{ bearer: [] }],
+    request: { query: noQuery },
+  };
   return createRoute<Path, Config>({ ...defaults, ...config });
+}
+
+type AsJson<Value> = Value extends readonly (infer Element)[]
+  ? AsJson<Element>[]
+  : Value extends object
+    ? { [Name in keyof Value as undefined extends Value[Name] ? never : Name]: AsJson<Value[Name]> } & {
+        [Name in keyof Value as undefined extends Value[Name] ? Name : never]?: AsJson<Exclude<Value[Name], undefined>>;
+      }
+    : Value;
+
+/** Gives a response the type that it has in JSON, which leaves out the fields that are undefined. */
+export function asJson<Body>(body: Body): AsJson<Body> {
+  return body as AsJson<Body>;
 }
 
 /** The OpenAPI description of a required JSON request body with the given schema. */

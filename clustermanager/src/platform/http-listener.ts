@@ -29,25 +29,7 @@ export interface HttpListenerOptions {
   readonly onUnexpectedError: (error: unknown) => void;
 }
 
-/**
- * Treats only WebSocket requests as upgrades, since Java and `curl --http2` offer `h2c` with ordinary requests. Node.js
- * routes a request by its `upgrade` property, and version 20 has no option to change that.
- */
 class ManagerIncomingMessage extends IncomingMessage {
-  /**
-   * Whether the request offers an upgrade. Uses `declare`, as a real field would erase what the base constructor set.
-   */
-  declare private offersUpgrade: boolean | null;
-
-  get upgrade(): boolean {
-    if (this.offersUpgrade !== true) return false;
-    return this.method === 'CONNECT' || this.headers.upgrade?.toLowerCase() === 'websocket';
-  }
-
-  set upgrade(isOffered: boolean | null) {
-    this.offersUpgrade = isOffered;
-  }
-
   /** The response on which to send 100 Continue; undefined unless the client is waiting for that. */
   awaitsContinue: ServerResponse | undefined;
 
@@ -70,6 +52,8 @@ export class HttpListener {
   constructor({ tls, answer, onUpgrade, onUnexpectedError }: HttpListenerOptions) {
     const limits = {
       IncomingMessage: ManagerIncomingMessage,
+      // Java and `curl --http2` offer `h2c` with ordinary requests.
+      shouldUpgradeCallback: ({ headers }: IncomingMessage) => headers.upgrade?.toLowerCase() === 'websocket',
       maxHeaderSize: HEADER_BYTES_MAX,
       // A long value may take any time; `UploadWatchdog` ends bodies that stall.
       requestTimeout: 0,

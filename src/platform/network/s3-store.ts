@@ -39,8 +39,6 @@ export async function openS3Store(options: S3Options): Promise<ObjectStore> {
     env.AWS_EC2_METADATA_DISABLED = 'true';
     env.AWS_EC2_METADATA_SERVICE_ENDPOINT = NO_METADATA_ENDPOINT;
   }
-  // The library is bundled, so its advice to upgrade Node.js for its later versions helps nobody.
-  env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
   try {
     // An unused client reads the environment and the profile.
     const { config } = new S3Client({ defaultsMode: 'standard' });

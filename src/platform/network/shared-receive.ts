@@ -5,12 +5,6 @@ const HEADROOM_BYTES = 64 * 1024;
 /** Most bytes per read from the kernel; larger reads were no faster. */
 export const SOCKET_READ_BYTES_MAX: number = 256 * 1024;
 
-/** Constructor options that Node.js's `Socket` supports but its TypeScript types omit. */
-interface SocketOptions extends SocketConstructorOpts {
-  readonly onread: OnReadOpts;
-  readonly handle?: object;
-}
-
 /** Receives the incoming data of one socket as `bytes[start, end)`, which is valid only during the call. */
 export interface ReceiveSink {
   receive(bytes: Uint8Array, view: DataView, start: number, end: number): void;
@@ -51,7 +45,7 @@ export class SharedReceiveBuffer {
     return new Socket(this.#socketOptions(sink, handle));
   }
 
-  #socketOptions(sink: ReceiveSink, handle?: object): SocketOptions {
+  #socketOptions(sink: ReceiveSink, handle?: object): SocketConstructorOpts {
     const onread: OnReadOpts = {
       buffer: this.#window,
       callback: (count) => {
@@ -59,7 +53,8 @@ export class SharedReceiveBuffer {
         return true;
       },
     };
-    return handle === undefined ? { onread } : { onread, handle };
+    // The types know only the handles of bound sockets.
+    return handle === undefined ? { onread } : ({ onread, handle } as SocketConstructorOpts);
   }
 }
 

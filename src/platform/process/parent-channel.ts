@@ -36,7 +36,7 @@ export function openParentChannel(): ParentChannel | undefined {
     onGone: (callback) => void (process.connected ? process.once('disconnect', callback) : setImmediate(callback)),
     close: () => {
       process.removeAllListeners('disconnect');
-      if (process.connected) process.disconnect();
+      if (process.connected) process.disconnect?.();
     },
   };
 }

@@ -37,8 +37,7 @@ export interface SystemKeyPair {
 }
 
 /**
- * The protocol's `KeyAgreement` on the runtime's X25519. The secret key never leaves the runtime. Public keys are
- * passed as JWK, because Node.js 20 reads DER ten times slower, which matters when all clients connect at once.
+ * The protocol's `KeyAgreement` on the runtime's X25519. The secret key never leaves the runtime.
  */
 export class SystemKeyAgreement {
   newPair(): SystemKeyPair {

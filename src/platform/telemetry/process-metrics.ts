@@ -1,4 +1,4 @@
-import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { type ELDHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { takeTimerLatenessMs } from '../process/system-time.js';
 import type { MetricRegistry } from './metric-registry.js';
 
@@ -47,7 +47,7 @@ interface DelayReading {
 
 /** How long the event loop keeps events waiting: one sampler for all metrics that need it. */
 export class EventLoopDelay {
-  readonly #sampler: IntervalHistogram = monitorEventLoopDelay({ resolution: SAMPLE_MS });
+  readonly #sampler: ELDHistogram = monitorEventLoopDelay({ resolution: SAMPLE_MS });
   readonly #readings: DelayReading[] = [];
 
   constructor() {

@@ -39,7 +39,7 @@ export function markFolder(folder: string, records: string): void {
     const code = readFileSync(path, 'utf8');
     if (code.includes('$entered')) throw new Error(`${path} is marked already; remove ${folder}, and build again`);
     const map = new SourceMap(JSON.parse(readFileSync(`${path}.map`, 'utf8')));
-    const file = join(dirname(path), map.payload.sources[0]);
+    const file = join(dirname(path), map.payload.sources[0] as string);
     const lineAt = (offset: number): number => {
       const before = code.slice(0, offset).split('\n');
       return (map.findEntry(before.length - 1, before[before.length - 1].length) as SourceMapping).originalLine + 1;

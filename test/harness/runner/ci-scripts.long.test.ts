@@ -18,7 +18,6 @@ function runScript(t: ExecutionContext, [script, ...words]: string[], FAILING = 
   }
   const env = {
     PATH: `${directory}/bin:${process.env.PATH}`,
-    NODE_VERSIONS: ' ',
     FAILING,
     HANGING: 'nothing',
     ...more,

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { repository, temporaryDirectory } from '../../system/e2e/memdb-process.js';
 import { exploreCommands } from '../explore/turns.js';
 import { MUTANTS } from '../mutants/mutants.js';

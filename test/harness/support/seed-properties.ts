@@ -1,5 +1,5 @@
 /** ava loads this before each test file (package.json). fast-check would draw its seed from the clock. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SEED } from './seed.js';
 
 fc.configureGlobal({ seed: SEED });

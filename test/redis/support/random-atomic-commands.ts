@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ELEMENTS, element, LIMIT, mostly, numbers, oneOf, optional, run } from './random-arguments.js';
 import { FAMILIES, type Family, isForScripts, keyCommands } from './random-collection-commands.js';
 import { inOneScript, row, some, type Text, type Texts, word } from './random-commands.js';

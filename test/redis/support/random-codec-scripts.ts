@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { among, anything, BEGIN, type Code, code, joined, number, quoted, small, text } from './random-scripts.js';
 
 const rarely = <Value>(usual: fc.Arbitrary<Value>, rare: fc.Arbitrary<Value>, weight = 9): fc.Arbitrary<Value> =>

@@ -1,5 +1,5 @@
 import { byteText } from '@memdb/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { writeLibrariesPayload } from '../../../src/rdb/payload.js';
 import type { Words } from './raw-redis.js';
 

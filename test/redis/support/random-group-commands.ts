@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { mostly, numbers, oneOf, optional } from './random-arguments.js';
 import { row, some, type Text, type Texts, word } from './random-commands.js';
 import type { Words } from './raw-redis.js';

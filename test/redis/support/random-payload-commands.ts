@@ -1,5 +1,5 @@
 import { byteText, textBytes } from '@memdb/protocol';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { writePayload } from '../../../src/rdb/payload.js';
 import type { WritableValue } from '../../../src/rdb/write-value.js';
 import { ELEMENTS, mostly, oneOf, optional } from './random-arguments.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Placement, RingNode } from 'hash-ring-ts';
 
 /** How a random cluster is laid out. */

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import test from 'ava';
 import { Program, repository, temporaryDirectory } from './memdb-process.js';
 
@@ -9,7 +9,7 @@ import { Program, repository, temporaryDirectory } from './memdb-process.js';
  * file system, an in-memory overlay of this machine's files.
  */
 const script = `set -e
-export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+export DEBIAN_FRONTEND=noninteractive LC_ALL=C.UTF-8 PATH=${dirname(process.execPath)}:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 mount --make-rprivate / && mount -t tmpfs tmpfs "$OVER" && cd "$OVER" && mkdir new work root
 mount -t overlay overlay -o lowerdir=/,upperdir=new,workdir=work root || exit 77
 mount -t tmpfs tmpfs root/tmp
@@ -22,6 +22,10 @@ start() {
   setpriv --reuid memdb --regid memdb --clear-groups memdb server > /tmp/log 2>&1 & node=$!
   until grep -q '"event":"serving"' /tmp/log; do kill -0 $node || { cat /tmp/log; exit 1; }; sleep 0.1; done
 }
+dpkg-deb --field /mnt/memdb_*.deb Depends | grep '^nodejs (>= 26),'
+# The Node.js that runs this test may be from no package.
+mkdir -p /tmp/node/DEBIAN && printf 'Package: own-node\\nVersion: 1\\nArchitecture: all\\nProvides: nodejs (= ${process.versions.node})\\n' > /tmp/node/DEBIAN/control
+dpkg-deb --build /tmp/node /tmp/node.deb && dpkg -i /tmp/node.deb
 dpkg -i /mnt/memdb_*.deb
 test -s /usr/share/memdb/prometheus/memdb-alerts.yml
 dpkg -L memdb | grep /usr/share/doc/memdb/docs/guide/production.md
@@ -89,9 +93,8 @@ test('the Debian package is installed, upgraded with data, removed and purged', 
   const missing = ['dpkg-deb', 'debconf-show', 'deb-systemd-invoke', 'adduser', 'unshare', 'ip'].filter(
     (name) => !isInstalled(name),
   );
-  const hasNode = spawnSync('dpkg', ['-s', 'nodejs']).status === 0;
-  if (process.getuid?.() !== 0 || missing.length > 0 || !hasNode) {
-    t.log(`skipped: needs root, the package nodejs, and ${missing.join(', ')}`);
+  if (process.getuid?.() !== 0 || missing.length > 0) {
+    t.log(`skipped: needs root, and ${missing.join(', ')}`);
     t.pass();
     return;
   }

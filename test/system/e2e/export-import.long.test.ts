@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { connect } from '@memdb/client';
 import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { entryToJson } from '../../../src/migrate/files/json-lines.js';
 import { readFile } from '../../../src/migrate/files/read-file.js';
@@ -64,14 +64,14 @@ test('arbitrary data survives an export and import unchanged, in every format', 
   ]);
   const redis = new Redis(redisUrl.trim());
   t.teardown(() => redis.disconnect());
-  const keys = fc.sample(key, { numRuns: 400 });
+  const keys = await fc.sample(key, { numRuns: 400 });
   for (const { name, value, expiry, database, isSerial } of keys) {
     await redis.select(database);
     await redis.call('SET', name, value, ...expiry, ...(isSerial ? ['GET'] : []));
   }
   const db = await connect(from.url);
   t.teardown(() => db.close());
-  const sampled = fc.sample(counter, { numRuns: 30 });
+  const sampled = await fc.sample(counter, { numRuns: 30 });
   const counters = new Map(sampled.map((one) => [one.name.toString('hex'), one]));
   for (const { name, amount, consistency } of counters.values()) await db.counter(name).add(amount, { consistency });
 

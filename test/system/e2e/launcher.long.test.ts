@@ -1,5 +1,15 @@
 import { spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
@@ -47,6 +57,18 @@ test('the launcher runs through a symlink, and when started with node', (t) => {
   const direct = spawnSync(process.execPath, [link, '--version'], { encoding: 'utf8' });
   t.regex(linked.stdout, /^\d+\.\d+\.\d+\n$/);
   t.is(direct.stdout, linked.stdout);
+});
+
+test('the launcher refuses a Node.js below the version that package.json requires', (t) => {
+  const least = Number(JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')).engines.node.slice(2));
+  const runAs = (major: number) => {
+    const disguise = `data:text/javascript,Object.defineProperty(process.versions, 'node', { value: '${major}.0.0' })`;
+    const words = ['--import', disguise, join(repository, 'bin/memdb.js'), '--version'];
+    return spawnSync(process.execPath, words, { encoding: 'utf8' });
+  };
+  const { status, stderr } = runAs(least - 1);
+  t.deepEqual([status, runAs(least).status], [1, 0]);
+  t.true(stderr.startsWith(`memdb: needs Node.js ${least} or later`), stderr);
 });
 
 test('the launcher runs the bundle, or the compiled sources if those are newer', (t) => {

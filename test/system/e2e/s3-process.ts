@@ -57,7 +57,6 @@ export async function startS3(t: Teardown, bucket: string): Promise<S3Server> {
   const endpoint = `http://127.0.0.1:${port + 3}`;
   const server = startServer(t, ['weed', ...words, ...s3], { directory });
   await server.untilReady(() => fetch(endpoint).then(Boolean, () => false), 100);
-  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
   const client = new S3Client({
     endpoint,
     credentials: CREDENTIALS,

@@ -186,7 +186,7 @@ test('keyspace notifications name a write event of the type for a collection, an
   ]) {
     const [name, ...words] = command.split(' ');
     await writer.call(name, ...words);
-    t.deepEqual((await messages.next()).value.slice(1), [`__keyspace@0__:${words[0]}`, event], command);
+    t.deepEqual((await messages.next()).value?.slice(1), [`__keyspace@0__:${words[0]}`, event], command);
   }
   for (const lifeMs of LIVES_MS) {
     await writer.hset(`typed:brief:${lifeMs}`, 'field', '1');

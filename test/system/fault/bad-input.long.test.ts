@@ -105,7 +105,7 @@ test.serial('a replayed handshake is refused', async (t) => {
   const sent: Buffer[] = [];
   const proxy = createServer((incoming) => {
     const outgoing = connect(node.node.address);
-    incoming.on('data', (chunk) => {
+    incoming.on('data', (chunk: Buffer) => {
       sent.push(chunk);
       outgoing.write(chunk);
     });

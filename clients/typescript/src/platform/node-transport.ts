@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { connect as connectSocket, isIP, type OnReadOpts, type Socket, type TcpSocketConnectOpts } from 'node:net';
+import { connect as connectSocket, isIP, type OnReadOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls, type PeerCertificate } from 'node:tls';
 import type { TlsOptions } from '../options.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../ports.js';
@@ -46,7 +46,7 @@ function dialTcp(address: Address, handler: ConnectionHandler, receive: ReceiveB
       return true;
     },
   };
-  const options: TcpSocketConnectOpts = { host: address.host, port: address.port, noDelay: true, onread, lookup };
+  const options: TcpNetConnectOpts = { host: address.host, port: address.port, noDelay: true, onread, lookup };
   const socket = connectSocket(options);
   socket.once('connect', () => handler.onOpen?.());
   return socketAsConnection(socket, handler);

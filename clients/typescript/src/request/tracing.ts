@@ -20,7 +20,7 @@ export interface TracedCall {
 /** Where the keys of a call are: the number of a database, or the name of a space. */
 export type Store = number | Key;
 
-const CHANNEL = tracingChannel<unknown, TracedCall>('memdb:call');
+const CHANNEL = tracingChannel<TracedCall>('memdb:call');
 const { start, end, asyncStart, asyncEnd, error: failure } = CHANNEL;
 /** Whether a traced call is beginning. The methods that it calls at once are part of it. */
 let isBeginning = false;

@@ -6,7 +6,7 @@ import { bytesOfAnswers } from '../../data/memory-budget.js';
 import { keyParameter } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
-import { responses, route } from '../route-parts.js';
+import { asJson, responses, route } from '../route-parts.js';
 import { quorumQuery, quorumSchema } from './data-schemas.js';
 import { etagOf } from './versions.js';
 
@@ -29,7 +29,10 @@ export function registerQuorumGet(api: Api, context: DataContext): void {
     const { agreed, expiresAt } = result;
     context.budget.reserve(request.env?.outgoing, bytesOfAnswers(result));
     const answers = result.responses.map((one) => ({ node: one.node, ...fieldsOf(one), code: one.error?.code }));
-    return request.json({ ...fieldsOf(result), expiresAt: expiresAt?.toISOString(), agreed, responses: answers }, 200);
+    return request.json(
+      asJson({ ...fieldsOf(result), expiresAt: expiresAt?.toISOString(), agreed, responses: answers }),
+      200,
+    );
   });
 }
 

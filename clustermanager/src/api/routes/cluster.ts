@@ -8,7 +8,7 @@ import { ApiError } from '../../requests/problem.js';
 import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
 import { requireApplication } from '../key-place.js';
-import { responses, route } from '../route-parts.js';
+import { asJson, responses, route } from '../route-parts.js';
 
 const clusterRoute = route({
   method: 'get',
@@ -75,5 +75,5 @@ export function registerCluster(api: Api, manager: ManagerContext): void {
     const samples = watcher.rates.samples.map((sample) => ({ ...sample, nodes: { ...sample.nodes } }));
     return context.json({ intervalMs: POLL_MS, samples }, 200);
   });
-  api.openapi(events, (context) => context.json({ cursor: log.cursor, events: [...log.recent] }, 200));
+  api.openapi(events, (context) => context.json(asJson({ cursor: log.cursor, events: [...log.recent] }), 200));
 }

@@ -28,7 +28,7 @@ import { idempotencyHeader } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { prefixOf, requireApplication } from '../key-place.js';
-import { noBody, noQuery, responses, route } from '../route-parts.js';
+import { asJson, noBody, noQuery, responses, route } from '../route-parts.js';
 import { requireNode } from './nodes.js';
 
 /** A node that does not answer within this time is named as missing. */
@@ -121,7 +121,7 @@ export function registerInspection(api: Api, context: ManagerContext): void {
       ...one,
       application: application ?? owners.applicationOf(one.clientKey),
     }));
-    return request.json({ ...report, keys: owners.withStores(report.keys), clients }, 200);
+    return request.json(asJson({ ...report, keys: owners.withStores(report.keys), clients }), 200);
   });
   api.openapi(slowRequestsRoute, async (request) => {
     const report = await clusterSlowRequests(link.open, REPORT_TIMEOUT);
@@ -131,7 +131,7 @@ export function registerInspection(api: Api, context: ManagerContext): void {
       request.req.valid('query').application,
       request.get('principal'),
     );
-    return request.json({ ...report, requests }, 200);
+    return request.json(asJson({ ...report, requests }), 200);
   });
   api.openapi(connectionsRoute, async (request) => {
     const report = await clusterConnections(link.open, REPORT_TIMEOUT);

@@ -37,7 +37,7 @@ import { idempotencyHeader, keyParameter } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { type AskedPlace, auditPlace, placeOf, prefixOf, showName } from '../key-place.js';
-import { jsonBody, noBody, responses, route } from '../route-parts.js';
+import { asJson, jsonBody, noBody, responses, route } from '../route-parts.js';
 import { REPORT_TIMEOUT } from './inspection.js';
 import { valueBytes } from './keys.js';
 
@@ -193,7 +193,7 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
       expiresAt: rest.expiresAt?.toISOString(),
     }));
     const groups = page.groups?.map((group) => ({ ...group, name: showElement(group.name) }));
-    return request.json({ ...page, elements, groups, cursor: page.cursor ?? null }, 200);
+    return request.json(asJson({ ...page, elements, groups, cursor: page.cursor ?? null }), 200);
   });
   api.openapi(editElementRoute, async (request) => {
     const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));

@@ -24,7 +24,7 @@ import {
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { auditPlace, placeOf, showName } from '../key-place.js';
-import { jsonBody, noBody, responses, route } from '../route-parts.js';
+import { asJson, jsonBody, noBody, responses, route } from '../route-parts.js';
 
 const request = { params: keyParameter, query: keyInDatabaseQuery };
 
@@ -72,7 +72,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const explanation = isAtomic(place)
       ? await explainAtomicKey(link.open, watcher.nodes, place)
       : await explainKey(link.open, watcher.nodes, storedKeyOf(place));
-    return request.json({ ...explanation, keyBase64: undefined, ...showName(place) }, 200);
+    return request.json(asJson({ ...explanation, keyBase64: undefined, ...showName(place) }), 200);
   });
   api.openapi(setKeyRoute, async (request) => {
     const place = placeOf(context, request.req.valid('param'), request.req.valid('query'));

@@ -14,7 +14,7 @@ import { ApiError } from '../../requests/problem.js';
 import { loginSchema, tokenSchema } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
 import { actorOf } from '../guards.js';
-import { jsonBody, noQuery, responses, route } from '../route-parts.js';
+import { asJson, jsonBody, noQuery, responses, route } from '../route-parts.js';
 
 const loginRoute = route({
   method: 'post',
@@ -93,7 +93,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit, watcher
     audit.noteSession({ name, address }, 'login');
     const application = role === 'application' ? key.application : undefined;
     const token = tokens.issue(role, name, expiresAtMs, world.nonce());
-    return context.json({ token, expiresAtMs, name, role, application }, 200);
+    return context.json(asJson({ token, expiresAtMs, name, role, application }), 200);
   });
 }
 

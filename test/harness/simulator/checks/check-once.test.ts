@@ -1,6 +1,6 @@
 import { Consistency } from '@memdb/protocol';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimWorld } from '../world/sim-world.js';
 import { BrokenPromises } from './broken-promise.js';
 import { checkOnce } from './check-once.js';
@@ -48,10 +48,10 @@ for (const value of ['x', undefined]) {
   });
 }
 
-test('the check of plain keys agrees with a search on histories of values, and refuses no right one with deletions', (t) => {
+test('the check of plain keys agrees with a search on histories of values, and refuses no right one with deletions', async (t) => {
   const call = fc.tuple(fc.boolean(), fc.nat(3), fc.nat(12), fc.nat(8));
   const verdicts = new Set<boolean>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(call, { minLength: 3, maxLength: 8 }), fc.boolean(), (drawn, deletes) => {
       const sets = drawn.filter(([isSet]) => isSet).length;
       let written = 0;

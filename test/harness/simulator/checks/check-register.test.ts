@@ -1,5 +1,5 @@
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { checkRegister, type RegisterOperation, settled } from './check-register.js';
 import { checkLinearizable } from './linearizability.js';
 import { type RegisterInput, registerModel } from './register-model.js';
@@ -67,10 +67,10 @@ function historyOf(taken: readonly Step[]): RegisterOperation[] {
   });
 }
 
-test('inferring the outcomes of unanswered operations never changes the linearizability verdict', (t) => {
+test('inferring the outcomes of unanswered operations never changes the linearizability verdict', async (t) => {
   const verdicts = { linearizable: 0, 'not linearizable': 0, 'given up': 0 };
   let settledOnes = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (taken) => {
       const history = historyOf(taken);
       const verdict = checkLinearizable(registerModel, history);

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SimFaultCounters } from '../faults/sim-faults.js';
 import { SECTOR_BYTES, SimFile, type SimFileLayer } from './sim-file.js';
 import { SimRandom } from './sim-random.js';
@@ -69,8 +69,8 @@ class Oracle {
   }
 }
 
-test('after a power cut, each byte of a file has its last synced value or one written since', (t) => {
-  fc.assert(
+test('after a power cut, each byte of a file has its last synced value or one written since', async (t) => {
+  await fc.assert(
     fc.property(steps, fc.nat(), fc.constantFrom(0, 0.5, 1), (script, seed, lossRate) => {
       const file = new SimFile(new Uint8Array(0));
       const oracle = new Oracle();
@@ -107,8 +107,8 @@ test('after a power cut, each byte of a file has its last synced value or one wr
   );
 });
 
-test('a power cut that loses all unsynced sectors leaves a file as of its last successful sync', (t) => {
-  fc.assert(
+test('a power cut that loses all unsynced sectors leaves a file as of its last successful sync', async (t) => {
+  await fc.assert(
     fc.property(steps, fc.nat(), (script, seed) => {
       const file = new SimFile(new Uint8Array(FILE_BYTES * 2));
       let durable = file.content();

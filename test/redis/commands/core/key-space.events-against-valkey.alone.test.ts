@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RealNode } from '../../../harness/support/real-node.js';
 import { startRedisOnSocket, whyNoRedis } from '../../../system/e2e/redis-process.js';
 import { COMMAND_EXAMPLES, linesOf } from '../../support/command-examples.js';
@@ -73,7 +73,7 @@ async function eventsOf({ client, subscriber }: Server, commands: readonly Words
   }
   await client.send(pipeline);
   const events = commands.map(() => '');
-  for (let [heard, at] = ['', -1]; at < commands.length - 1; ) {
+  for (let [heard, at] = ['', -1]; at < commands.length - 1;) {
     const [, , channel, event] = partsOf((await subscriber.receive(1))[0]).map((part) => part.split('\r\n')[1]);
     const key = channel.slice('__keyspace@16__:'.length);
     if (/^#\d+$/.test(key)) {
@@ -95,7 +95,7 @@ test('commands in an atomic database send the keyspace notifications that Valkey
   const conversations = [
     ['0', '99999999999999', '1', '1'].map((atMs) => ['RESTORE', 'a', atMs, payload, 'REPLACE', 'ABSTTL']),
     ...[...CASES, ...examples.map(([lines]) => lines.replaceAll(/\bR(\d)/g, 'W$1'))].map(linesOf),
-    ...fc.sample(random, Math.ceil(COMMANDS / COMMANDS_EACH)),
+    ...(await fc.sample(random, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH) })),
   ];
   const differences: string[] = [];
   let compared = 0;
