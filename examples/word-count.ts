@@ -117,7 +117,7 @@ async function countAll(): Promise<void> {
  * outcome is unknown to it, `resolve` settles it for good: a copy that is still on its way has no effect any more.
  */
 async function count(client: Client, word: string): Promise<void> {
-  for (const endMs = performance.now() + patienceMs; ; ) {
+  for (const endMs = performance.now() + patienceMs; ;) {
     try {
       await client.counter(prefix + word).add(1n);
       return;
@@ -138,7 +138,7 @@ async function count(client: Client, word: string): Promise<void> {
 
 async function resolve(client: Client, operationId: string | undefined): Promise<string> {
   if (operationId === undefined) throw new Error('an add of unknown outcome has no operation id');
-  for (const endMs = performance.now() + patienceMs; ; ) {
+  for (const endMs = performance.now() + patienceMs; ;) {
     try {
       return await client.resolve(operationId);
     } catch (error) {
@@ -162,7 +162,7 @@ async function compareAll(): Promise<void> {
 }
 
 async function read(client: Client, word: string): Promise<bigint> {
-  for (const endMs = performance.now() + patienceMs; ; ) {
+  for (const endMs = performance.now() + patienceMs; ;) {
     try {
       return await client.counter(prefix + word).get();
     } catch (error) {

@@ -86,7 +86,7 @@ export class CountingConnection {
   }
 
   #onData(bytes: Buffer): boolean {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#skipped !== 0) {
         const count = Math.min(this.#skipped, bytes.length - at);
         at += count;

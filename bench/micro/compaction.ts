@@ -57,7 +57,7 @@ async function overwrite(directory: string, durability: Durability): Promise<str
   const peak = { disk: 0, memory: 0 };
   const cpuBefore = process.cpuUsage();
   const startedMs = performance.now();
-  for (let written = 0; written < WRITES; ) {
+  for (let written = 0; written < WRITES;) {
     const turnWrites = Math.min(TURN_WRITES, UNANSWERED_MAX - (store.lastLsn - store.durableLsn));
     for (let turn = 0; turn < turnWrites && writer.put(); turn++) written++;
     store.commit();

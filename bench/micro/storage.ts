@@ -216,7 +216,7 @@ async function fillUntilKilled(directory: string): Promise<void> {
   disk.lock();
   const store = Store.open(options(disk));
   const stopwatch = new Stopwatch();
-  for (let key = 0; key < keyCount; ) {
+  for (let key = 0; key < keyCount;) {
     for (let batch = 0; batch < 64 && key < keyCount; batch++) {
       if (store.admission(recordBytes(KEY_BYTES, VALUE_BYTES), RecordKind.value) !== 'ok') break;
       put(store, key, ++key);

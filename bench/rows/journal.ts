@@ -129,7 +129,7 @@ function underWrites(
     await side.generator.measure({ ...job, seconds: context.options.warmSeconds ?? WARM_SECONDS });
     const writeUntil: WriteUntil = async (isLast) => {
       const windows: Window[] = [];
-      for (let before = await journalOf(memdb); windows.length < WINDOWS_MAX; ) {
+      for (let before = await journalOf(memdb); windows.length < WINDOWS_MAX;) {
         const { latenciesMs = [] } = await side.generator.measure({
           ...job,
           actions: WINDOW_WRITES,

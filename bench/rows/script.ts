@@ -50,7 +50,7 @@ function roundsOf(
       return await generator.measure({ ...job, load: repeat(FRESH, commands[1]), actions: first.operations });
     };
     const { seconds, warmSeconds = WARM_SECONDS } = context.options;
-    for (const endMs = performance.now() + 1000 * warmSeconds; performance.now() < endMs; ) await run(seconds);
+    for (const endMs = performance.now() + 1000 * warmSeconds; performance.now() < endMs;) await run(seconds);
     const rounds = await inRounds(context, run);
     await generator.stop();
     return rounds;

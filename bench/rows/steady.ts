@@ -37,7 +37,7 @@ export async function steadyRows(
 ): Promise<void> {
   const samples: Sample[] = [];
   const startMs = performance.now();
-  for (let [seconds, written] = [0, 0]; seconds < options.minutes * 60; ) {
+  for (let [seconds, written] = [0, 0]; seconds < options.minutes * 60;) {
     requireRoom(children.directory);
     written += await load(SAMPLE_SECONDS);
     seconds = (performance.now() - startMs) / 1000;

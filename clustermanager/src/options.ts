@@ -33,14 +33,7 @@ export interface ClientKey extends SharedKey {
  * `hasWritten` if a script wrote before it failed.
  */
 export type CommandReply =
-  | null
-  | number
-  | bigint
-  | string
-  | Uint8Array
-  | { readonly status: string }
-  | Error
-  | readonly CommandReply[];
+  null | number | bigint | string | Uint8Array | { readonly status: string } | Error | readonly CommandReply[];
 
 /** A Redis command as a list of byte strings: its name, then its arguments. */
 export type CommandWords = readonly Uint8Array[];
@@ -87,8 +80,7 @@ export interface ApplicationActions {
 
 /** A reconfiguration that gives data to the nodes that are there. */
 export type FillingChange =
-  | { readonly kind: 'rebalance' }
-  | { readonly kind: 'leave' | 'remove'; readonly node: number };
+  { readonly kind: 'rebalance' } | { readonly kind: 'leave' | 'remove'; readonly node: number };
 
 /** The credentials that a manager accepts. They can change while it runs. */
 export interface ManagerAccess {

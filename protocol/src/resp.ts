@@ -2,13 +2,7 @@ import { ProtocolError } from './errors.js';
 
 /** A reply in version 2 of Redis's protocol. An integer is a `bigint` only if a `number` cannot hold it. */
 export type RespValue =
-  | null
-  | number
-  | bigint
-  | Uint8Array
-  | { readonly status: string }
-  | { readonly error: string }
-  | readonly RespValue[];
+  null | number | bigint | Uint8Array | { readonly status: string } | { readonly error: string } | readonly RespValue[];
 
 const [CR, LF] = [13, 10];
 const [INTEGER, STRING, ARRAY] = Buffer.from(':$*');

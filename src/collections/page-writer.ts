@@ -84,7 +84,7 @@ export class PageWriter {
   /** `writeBelow` in slices. One ends with the first long value, so that a round can take it. */
   *writingBelow(node: TreeNode): Sliced<void> {
     const { work } = this.reader;
-    for (let isWritten = false; !isWritten; ) {
+    for (let isWritten = false; !isWritten;) {
       const end = work.spent + 4 * WORK_COSTS.writtenPage;
       isWritten = this.writeBelow(node, end);
       if (work.spent >= end) yield;

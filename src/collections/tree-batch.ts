@@ -109,7 +109,7 @@ export class TreeBatch {
   #mergeLeaf(parent: TreeNode, { keys, items }: TreeNode, end: string | undefined): void {
     const edits = this.#edits;
     const order = this.#order;
-    for (let at = 0; at < keys.length || this.#hasEditBelow(end); ) {
+    for (let at = 0; at < keys.length || this.#hasEditBelow(end);) {
       const index = order[this.#next];
       const side = this.#next === order.length ? 1 : at === keys.length ? -1 : edits.compareWith(index, keys[at]);
       if (side > 0) this.#run.add(keys[at], this.#stored(items[at] as LeafValue));

@@ -13,8 +13,7 @@ import { isCounterAlive } from '../model/scanned-counter.js';
  * Where a merged scan page ends: at the end of the partition, or at the last point that every replica's page covers.
  */
 export type MergedPageEnd =
-  | { readonly kind: 'end' }
-  | { readonly kind: 'place'; readonly position: number; readonly after: Uint8Array };
+  { readonly kind: 'end' } | { readonly kind: 'place'; readonly position: number; readonly after: Uint8Array };
 
 /** A point in the scan order, which sorts keys by a position derived from their hash, and then by their bytes. */
 interface ScanOrderPoint {

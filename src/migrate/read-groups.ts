@@ -24,7 +24,7 @@ async function readGroup(read: Read, reply: RespValue, nowMs: () => number): Pro
   const fields = fieldsOf(reply);
   const name = textOf(fields.get('name'));
   const pending: PendingEntry[] = [];
-  for (let from: string | undefined = '-'; from !== undefined; ) {
+  for (let from: string | undefined = '-'; from !== undefined;) {
     const rows: readonly RespValue[] = listOf((await read([['xpending', name, from, '+', PENDING_PER_READ]]))[0]);
     const readAtMs = Math.floor(nowMs());
     for (const [id, consumer, idleMs, deliveries] of rows.map(listOf)) {

@@ -89,7 +89,7 @@ function transformBlocks(
   bytes: Uint8Array,
   position: number,
 ): void {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const skipped = (position + at) % UNIT_BYTES;
     const part = bytes.subarray(at, at + UNIT_BYTES - skipped);
     tweak.writeUInt32LE(Math.floor((position + at) / UNIT_BYTES));

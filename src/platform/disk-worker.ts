@@ -81,7 +81,7 @@ function toReplyError(error: unknown): DiskReplyError {
 }
 
 function writeZeros(descriptor: number, bytes: number): void {
-  for (let written = 0; written < bytes; ) {
+  for (let written = 0; written < bytes;) {
     written += writeSync(descriptor, zeros, 0, Math.min(zeros.length, bytes - written), written);
   }
 }

@@ -85,7 +85,7 @@ export class ApplicationRegistry {
     name: string,
     edit: (held: WireApplication | undefined, view: RegistryView) => WireApplication | Promise<WireApplication>,
   ): Promise<RegistryView> {
-    for (let view = await this.read(); ; ) {
+    for (let view = await this.read(); ;) {
       const { revision } = view.newest;
       // Even an edit that changes nothing is decided, since the view may be that of a node which is cut off.
       const next = await edit(findApplication(view, name), view);

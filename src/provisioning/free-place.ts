@@ -35,7 +35,7 @@ export async function requireFreeName(
 
 /** The first of `count` atomic databases without an owner, a setting or a key. Throws `CliError` if there are none. */
 export async function findFreeRange(count: number, view: RegistryView, options: RegistryOptions): Promise<number> {
-  for (const taken = takenDatabases(view); ; ) {
+  for (const taken = takenDatabases(view); ;) {
     const first = bestRange(count, taken, view.topology);
     if (first === undefined) throw noFreeRange(count, taken, view);
     const used = await databasesWithKeys(new DatabaseRange(first, count), options);

@@ -9,7 +9,7 @@ export function expandLzf(packed: Uint8Array, length: number): Buffer {
   if (length > packed.length * EXPANSION_MAX) wrong();
   const out = Buffer.allocUnsafe(length);
   let to = 0;
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const control = packed[at++];
     if (control < 32) {
       const end = at + control + 1;
@@ -21,7 +21,7 @@ export function expandLzf(packed: Uint8Array, length: number): Buffer {
     let from = to - 1 - ((control & 31) << 8) - packed[at++];
     if (at > packed.length || from < 0 || to + count > length) wrong();
     // The ranges may overlap, which repeats the bytes.
-    for (const end = to + count; to < end; ) out[to++] = out[from++];
+    for (const end = to + count; to < end;) out[to++] = out[from++];
   }
   return to === length ? out : wrong();
 }

@@ -44,7 +44,7 @@ export class AnsweredIds {
       return;
     }
     let low = 0;
-    for (let high = this.#size - 1; low < high; ) {
+    for (let high = this.#size - 1; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#sequences[this.#ringBufferIndexOf(middle)] < sequence) low = middle + 1;
       else high = middle;

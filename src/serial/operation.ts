@@ -30,16 +30,7 @@ import { type ResultInEarlierProposal, SerialResult } from './result.js';
  * - `forget` is too: it drops what the key keeps for retries, if its version still has `change.stampCounter`.
  */
 export type SerialOperationKind =
-  | 'read'
-  | 'change'
-  | 'query'
-  | 'execute'
-  | 'add'
-  | 'sum'
-  | 'resolve'
-  | 'settle'
-  | 'maintain'
-  | 'forget';
+  'read' | 'change' | 'query' | 'execute' | 'add' | 'sum' | 'resolve' | 'settle' | 'maintain' | 'forget';
 
 /** The least size of an operation's buffer from `spareBuffers`, so that one buffer serves scripts of all usual sizes. */
 const SPARE_BUFFER_BYTES: number = 64 * 1024;

@@ -113,7 +113,7 @@ export class StreamedProposals {
   }
 
   #advanceProposalsAwaitingMajority({ set, proposed, established }: ReplicaSetProposals): void {
-    for (let round = proposed.first; round !== undefined; ) {
+    for (let round = proposed.first; round !== undefined;) {
       const { later } = round;
       const reached = this.#acknowledgingReplicasMask(set, round.lsn);
       if (!round.isQuorum(reached)) return;

@@ -110,7 +110,7 @@ export class DatabaseSnapshots {
   /** Each page of a chunk is its name, a u32 length and its body. The chunk after the last is empty. */
   #advance(id: number, session: Session): void {
     const pieces: Uint8Array[] = [];
-    for (let bytes = 0; bytes < CHUNK_BYTES && session.unsent.length > 0; ) {
+    for (let bytes = 0; bytes < CHUNK_BYTES && session.unsent.length > 0;) {
       const name = session.unsent.pop() as string;
       const body = textBytes(this.#store.pages.read(name) as string);
       const length = Buffer.alloc(4);

@@ -20,7 +20,7 @@ export function ingestRecords(
   try {
     const source = isJoining ? 'transfer' : 'relay';
     // The log has only two segments ready, so it might never have space for a long reply with large records at once.
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       const to = endOfPiece(view, from, end, store.recordBytesMax / 2);
       const run = {
         bytes,
@@ -47,7 +47,7 @@ export function ingestRecords(
 /** The end of the first record, and of those after it that fit into `bytesMax` with it. Damage is left for the store to find. */
 function endOfPiece(view: DataView, start: number, end: number, bytesMax: number): number {
   if (end - start <= bytesMax) return end;
-  for (let at = start; end - at >= RECORD_HEADER_BYTES; ) {
+  for (let at = start; end - at >= RECORD_HEADER_BYTES;) {
     const size = paddedRecordBytes(lengthOf(recordKindLength(view, at)));
     if (size < RECORD_HEADER_BYTES) break;
     if (at !== start && at + size - start > bytesMax) return at;

@@ -69,7 +69,7 @@ staged(
 
 staged('a neighbour that is merely full leaves a watch its minute', {}, async (t, stage) => {
   const [db, full] = [await createApplication(stage, 'shop', SMALL), await createApplication(stage, 'full', SMALL)];
-  for (let at = 0; !(await isRefused(full.set(`k${at}`, VALUE))); ) at++;
+  for (let at = 0; !(await isRefused(full.set(`k${at}`, VALUE)));) at++;
   const watch = db.watch({ from: 'now' });
   const { token } = (await watch.next()).value as { token: string };
   await watch.return?.();

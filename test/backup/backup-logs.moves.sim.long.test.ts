@@ -32,7 +32,7 @@ test('a backup of any epoch of a move in steps has all keys, also without one of
   const { stage, cluster, db, until } = await moving(7);
   const steps = new Set<number | undefined>();
   until(() => cluster.topology?.pending !== undefined);
-  for (let left = KEYS.length; cluster.topology?.pending !== undefined; ) {
+  for (let left = KEYS.length; cluster.topology?.pending !== undefined;) {
     const { epoch } = cluster.topology;
     steps.add(finishedStepsOf(cluster.topology));
     await stage.settle(db.delete(KEYS[--left]));

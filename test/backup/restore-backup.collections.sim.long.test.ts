@@ -336,7 +336,7 @@ test('under load and compaction, each log of a backup has all pages of its roots
   const loads = keys.map(load);
   const compactions = (): number => cluster.ports('n1').telemetry.metric('compaction_groups_total') ?? 0;
   for (let round = 0; round < 4; round++) {
-    for (const before = compactions(); compactions() === before; ) await world.play(world.nowMs + 10);
+    for (const before = compactions(); compactions() === before;) await world.play(world.nowMs + 10);
     const manifest = await backup();
     for (const node of manifest.nodes) {
       const alone = { client: undefined, manifest: { ...manifest, nodes: [node] } };

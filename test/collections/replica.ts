@@ -65,7 +65,7 @@ export class Replica implements PageSource {
     this.log(writer);
     const root = encodeRoot({ collection, replies: [] });
     const kept = new Map<string, Buffer>();
-    for (const unread = new PageBodyParser(root).names(); unread.length > 0; ) {
+    for (const unread = new PageBodyParser(root).names(); unread.length > 0;) {
       const name = unread.pop() as string;
       const body = this.bodies.get(name);
       if (body === undefined) throw new Error('a root reaches a page that was freed');

@@ -17,7 +17,7 @@ for (const replicas of [3, 5])
       const terms = { replicas, nodeOfY: schedule % 3, repeats: random.chance(0.5), promises: random.chance(0.3) };
       const model = new OnceModel(ONCE_RULES, { ...terms, restarts: true });
       const trace: string[] = [];
-      for (let [state] = model.first; trace.length < 40; ) {
+      for (let [state] = model.first; trace.length < 40;) {
         const steps: [number, string][] = [];
         model.next(state, (to, what, first) => steps.push([to, what.replace('%', `${first}`)]));
         if (steps.length === 0) break;

@@ -177,7 +177,7 @@ class Calls {
   /** Reads a whole compressed file, part by part. Throws if a part fails. */
   async readCompressed(path: string, length: number): Promise<Uint8Array[]> {
     const parts: Uint8Array[] = [];
-    for (let place = COMPRESSED_FILE_START; ; ) {
+    for (let place = COMPRESSED_FILE_START; ;) {
       const [error, part, next] = await this.ended<[Uint8Array, CompressedPlace]>((done) =>
         this.disk.readCompressedLater(path, place, length, done),
       );

@@ -34,7 +34,11 @@ function againstRedis(
 
 async function* batchesOf(scripts: fc.Arbitrary<string>): AsyncGenerator<string[]> {
   for (let first = 0; first < SCRIPTS; first += BATCH) {
-    yield await fc.sample<string>(scripts, { seed: (SEED * 1e6 + first) | 0, numRuns: BATCH, plugins: [fc.unbiased()] });
+    yield await fc.sample<string>(scripts, {
+      seed: (SEED * 1e6 + first) | 0,
+      numRuns: BATCH,
+      plugins: [fc.unbiased()],
+    });
   }
 }
 

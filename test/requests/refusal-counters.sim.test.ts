@@ -21,7 +21,7 @@ staged(
 
     // Long names that share little, so that their index is large.
     const nameOf = (at: number): string => createHash('sha512').update(`${at}`).digest('hex').repeat(4);
-    for (let at = 0; !(await isRefused(shop.set(nameOf(at), 'v'))); ) at++;
+    for (let at = 0; !(await isRefused(shop.set(nameOf(at), 'v')));) at++;
     t.deepEqual(ranges(), [0, 0]);
     t.regex(await failureOf(all(shop.range())), /^memory-full/);
     t.deepEqual(ranges(), [1, 0]);
@@ -42,7 +42,7 @@ staged('the refusals of a full application count for it, and not for the node', 
     [shop.atomic(), 'execute'],
   ] as const) {
     const before = refused();
-    for (let at = 0; !(await isRefused(store.set(`k${at}`, 'v'.repeat(10_000)))); ) at++;
+    for (let at = 0; !(await isRefused(store.set(`k${at}`, 'v'.repeat(10_000))));) at++;
     t.true(refused() > before);
     t.is(total('operations_failed_total', { operation, code: 'memory-full', outcome: 'not-applied' }), 0);
   }

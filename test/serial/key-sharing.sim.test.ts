@@ -70,7 +70,7 @@ test('new keys are not gathered at a first replica whose disk is full', async (t
   disk.behaviour.capacityBytes = disk.usedBytes();
   const isFull = (): boolean => cluster.node(first).store?.isDiskFull === true;
   for (const bytes of [8000, 300, 0])
-    for (let reply: string | undefined = '+'; reply?.startsWith('+'); )
+    for (let reply: string | undefined = '+'; reply?.startsWith('+');)
       [reply] = await stage.call(first, ['SET', newKeys(1)[0], 'x'.repeat(bytes)]);
   await stage.until(isFull);
   await world.play(world.nowMs + 2000);

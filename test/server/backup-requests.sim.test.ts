@@ -28,7 +28,7 @@ async function running(seed: number, durability: 'sync' | 'none' = 'sync'): Prom
 /** The file that a segment of a snapshot becomes. */
 async function fileOf(snapshot: NodeSnapshot, segment: SnapshotSegment): Promise<Uint8Array> {
   const file = new Uint8Array(segment.capacity);
-  for (let offset = 0; offset < segment.bytes; ) {
+  for (let offset = 0; offset < segment.bytes;) {
     const chunk = await snapshot.read(segment, offset);
     file.set(chunk, offset);
     offset += chunk.length;

@@ -211,7 +211,7 @@ test('a scan lists a counter once even if its entries overflow the scan window, 
   const pages = new ScanPages(store.world.store.scanWindow, timers, new Turn(timers, clock));
   const found: string[] = [];
   let place = { partition: 0, position: 0, after: bytesOf('') };
-  for (let isEnd = false; !isEnd; ) {
+  for (let isEnd = false; !isEnd;) {
     let page: ReplicaPage | undefined;
     pages.buildPage(Namespace.counter, place, bytesOf(''), (body) => {
       page = decodeReplicaPage(body, viewOf(body), 0, body.length);

@@ -59,7 +59,7 @@ test('an appended segment is decrypted with node:crypto and the description of t
   const [random, expected] = [new SimRandom(1), Buffer.alloc(2 ** 19)];
   await finished((done) => disk.preallocate(segmentPath(1), expected.length, done));
   let file = disk.open(segmentPath(1));
-  for (let end = 0; end < 400_000; ) {
+  for (let end = 0; end < 400_000;) {
     const length = end === 0 ? 300_004 : 4 * random.pick([1, 6, 15, 300, 5000]);
     expected.fill('canary ', end, end + length);
     file.write(expected, end, length + 12, end);
@@ -98,7 +98,7 @@ test('an encrypted file that is written whole keeps its size, and can be compres
     const readFrom = (place: typeof COMPRESSED_FILE_START) =>
       finished<[Uint8Array, typeof place]>((done) => disk.readCompressedLater(compressed, place, 100_000, done));
     const parts: Uint8Array[] = [];
-    for (let place = COMPRESSED_FILE_START; place.content < size - 4; )
+    for (let place = COMPRESSED_FILE_START; place.content < size - 4;)
       [parts[parts.length], place] = await readFrom(place);
     t.true(content.subarray(0, -4).equals(Buffer.concat(parts)));
 

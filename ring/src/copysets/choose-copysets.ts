@@ -75,6 +75,6 @@ export function chooseCopysets(problem: Problem, before: readonly (readonly numb
       share(copyset.members, (known) => Math.max(known, 1));
     }
   };
-  for (let size = replicas; size < 2 * replicas; ) size = takeAll(size) ? replicas : size + 1;
+  for (let size = replicas; size < 2 * replicas;) size = takeAll(size) ? replicas : size + 1;
   return unplaced.nodes.length < replicas ? copysets : [...copysets, unplaced.rest];
 }

@@ -79,7 +79,7 @@ function sumsOf({ added, removed }: Summands, wallMs: number): CounterParts {
 
 function addSummands(chunk: Uint8Array, logs: BackupLogs, counters: Map<string, Summands>): void {
   const view = viewOf(chunk);
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     const [file, record] = [
       view.getUint32(at),
       describeRecord(chunk, view, at + HEAD_BYTES, view.getFloat64(at + LSN_AT)),

@@ -85,7 +85,7 @@ export class NewestIndex {
 /** `keys` has each key under its hash, or under the next free number. Hot path. */
 function rankChunk(chunk: Uint8Array, logs: BackupLogs, keys: Map<number, Candidates>): void {
   const view = viewOf(chunk);
-  for (let at = 0; at < chunk.length; ) {
+  for (let at = 0; at < chunk.length;) {
     const start = at + (view.getUint8(at + AT.isSerial) === 1 ? SERIAL_BYTES : PLAIN_BYTES);
     const length = view.getUint16(at + AT.keyLength);
     const hash = keyHash(chunk, view, start, length, logs.hashSeed);

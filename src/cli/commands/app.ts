@@ -119,7 +119,7 @@ async function remove(applications: Applications, name: string, yes: boolean, co
   context.partlyDone = 'the nodes go on deleting by themselves; `memdb app list` shows it';
   const isEmptied = (now: RegistryView): boolean =>
     !findApplication(now, name)?.removal || [...now.byNode.values()].every(({ emptied }) => emptied.includes(name));
-  for (let before = -1; before !== usedBytes(); ) {
+  for (let before = -1; before !== usedBytes();) {
     before = usedBytes();
     view = await registry.until(isEmptied, REMOVAL_WAIT_MS);
     if (isEmptied(view))

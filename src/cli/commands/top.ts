@@ -81,7 +81,7 @@ async function showLive(
     isStopped = true;
   });
   try {
-    for (let screen = screenOf(first); !isStopped; ) {
+    for (let screen = screenOf(first); !isStopped;) {
       io.writeOutput(CLEAR_SCREEN + escapeControlCharacters(screen));
       await Promise.race([io.pause(REFRESH_MS), stopped]);
       if (!isStopped) screen = await readActivity(client, filter, options).then(screenOf, screenOfError);

@@ -77,7 +77,7 @@ function balance(bundles: readonly Bundle[]): void {
   byWorth.reverse();
   const evenOut = (order: readonly Bundle[], choicesOf: (bundle: Bundle) => readonly number[]): void => {
     // Large differences go first, or a process would give away partitions and then be given others.
-    for (let gap = bundles.length; gap >= 1; ) {
+    for (let gap = bundles.length; gap >= 1;) {
       let widest = 0;
       for (const bundle of order) {
         const to = choicesOf(bundle).reduce((a, b) => (loadOf(bundle, b) < loadOf(bundle, a) ? b : a));

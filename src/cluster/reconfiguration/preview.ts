@@ -114,7 +114,7 @@ function unchangedTopologyIfRequestIsValid(topology: WireTopology, request: Wire
 /** The topology after each further step of the pending reconfiguration. */
 export function* stepsUntilDone(topology: WireTopology): Generator<void, WireTopology[]> {
   const steps: WireTopology[] = [];
-  for (let next = topology; next.pending !== undefined; ) {
+  for (let next = topology; next.pending !== undefined;) {
     const movesData = !isConnecting(next);
     if (!movesData) yield;
     next = advanceReconfiguration(next);

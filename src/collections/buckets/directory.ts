@@ -19,7 +19,7 @@ export class Directory {
   indexOf(hash: number): number {
     const starts = this.#starts;
     let low = 0;
-    for (let high = starts.length; high - low > 1; ) {
+    for (let high = starts.length; high - low > 1;) {
       const middle = (low + high) >>> 1;
       if (starts[middle] <= hash) low = middle;
       else high = middle;

@@ -69,7 +69,7 @@ export class DueList {
 
   #countUpTo(ms: number): number {
     let low = 0;
-    for (let high = this.length; low < high; ) {
+    for (let high = this.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#items[2 * middle] <= ms) low = middle + 1;
       else high = middle;

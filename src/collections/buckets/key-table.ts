@@ -180,7 +180,7 @@ export class KeyTable {
     const buckets = this.directory.buckets.filter(({ index, listPage }) => index !== undefined && listPage !== '');
     for (const bucket of buckets) {
       const index = bucket.index as HashIndex;
-      for (let slot = index.words.length; bucket.changedIn !== 0 && slot > index.first; ) {
+      for (let slot = index.words.length; bucket.changedIn !== 0 && slot > index.first;) {
         slot -= WORDS_PER_SLOT;
         let place = index.words[slot + PLACE];
         if (place >= 0) continue;

@@ -169,7 +169,7 @@ export class Supervisor {
 
   async #restartGroupOnExit(first: readonly SupervisedProcess[]): Promise<void> {
     const pause = new RestartBackoff();
-    for (let group = first; ; ) {
+    for (let group = first; ;) {
       const dead = await this.#waitForGroupExit(group);
       if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
       const why = dead.failure?.message ?? dead.departure?.message ?? `it ended (${await dead.ended})`;

@@ -20,7 +20,7 @@ const SPENT_OPTIONS: ReadonlyMap<string, number> = new Map(
 function withoutSpentOptions(args: Given): Given {
   const words = [...args];
   // The options end at the id of the new entry.
-  for (let at = 1; at < words.length && !/^\d/.test(lower(words[at])); ) {
+  for (let at = 1; at < words.length && !/^\d/.test(lower(words[at]));) {
     const option = lower(words[at]);
     if (SPENT_OPTIONS.has(option)) words.splice(at, SPENT_OPTIONS.get(option));
     else if (option === 'maxlen' || option === 'minid') at += lower(words[at + 1]) === '=' ? 3 : 2;

@@ -167,7 +167,7 @@ export class ScanFollower implements ShardCopy {
   /** Copies the libraries that have changed, and yields the streams whose groups have. */
   async *#unannounced(): AsyncGenerator<readonly string[], void> {
     await this.#copyLibraries();
-    for (const streams = [...this.#groups.keys()]; streams.length > 0; ) {
+    for (const streams = [...this.#groups.keys()]; streams.length > 0;) {
       const differing: string[] = [];
       for await (const [reader, ids] of this.#byDatabase(streams.splice(-KEYS_PER_READ))) {
         const groups = await Promise.all(ids.map((id) => reader.groupsOf(textBytes(id.slice(1)))));

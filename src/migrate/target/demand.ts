@@ -124,7 +124,7 @@ export class StoreDemand {
 
   #sample(size: EntrySize, weight: number): void {
     let copy: EntrySize | undefined;
-    for (this.#unsampledBytes += weight * size.liveBytes; this.#unsampledBytes >= this.#strideBytes; ) {
+    for (this.#unsampledBytes += weight * size.liveBytes; this.#unsampledBytes >= this.#strideBytes;) {
       this.#unsampledBytes -= this.#strideBytes;
       copy ??= { ...size, key: new Uint8Array(size.key) };
       if (this.samples.push(copy) < SAMPLES_MAX) continue;

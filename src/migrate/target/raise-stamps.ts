@@ -40,7 +40,7 @@ export async function raiseStamps(client: Client, origin: Origin, timeoutMs: num
     session.observe(session.token + CLIENT_COUNTER_JUMP_MAX / 2);
     return ask();
   };
-  for (let steps = STEPS_IN_FLIGHT; session.token <= origin.stamp; ) {
+  for (let steps = STEPS_IN_FLIGHT; session.token <= origin.stamp;) {
     await withRetries(ask);
     const reached = session.token;
     const outcomes = await Promise.allSettled(Array.from({ length: steps }, step));

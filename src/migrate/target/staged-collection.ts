@@ -153,7 +153,7 @@ export class StagedCollection {
     items: readonly Item[],
     commandsOf: (some: readonly Item[]) => readonly Words[],
   ): Promise<void> {
-    for (let at = 0; at < items.length; ) {
+    for (let at = 0; at < items.length;) {
       const some = items.slice(at, at + this.#itemsMax);
       const commands = commandsOf(some);
       try {

@@ -50,8 +50,7 @@ export function isCompressedImage(bytes: Uint8Array): boolean {
 
 /** A decompressed part and the position at which to continue, or the offset at which the file is damaged. */
 type DecompressionResult =
-  | { readonly content: Uint8Array; readonly next: CompressedPlace }
-  | { readonly damagedAt: number };
+  { readonly content: Uint8Array; readonly next: CompressedPlace } | { readonly damagedAt: number };
 
 /**
  * The content of a compressed file, or where it is damaged. Lengths are verified before memory is allocated, and

@@ -45,7 +45,7 @@ export class LogOutput {
   flush(): void {
     // A running write is finished by its thread, which an ending process waits for.
     if (this.#isWriting) this.#unwrittenBatch = new Uint8Array(0);
-    for (let waitedMs = 0; this.#refillBatch() && waitedMs < FLUSH_MS_MAX; ) {
+    for (let waitedMs = 0; this.#refillBatch() && waitedMs < FLUSH_MS_MAX;) {
       try {
         this.#unwrittenBatch = this.#unwrittenBatch.subarray(writeSync(this.#descriptor, this.#unwrittenBatch));
       } catch (error) {

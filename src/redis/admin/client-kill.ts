@@ -36,7 +36,7 @@ export function killClients(endpoints: AllEndpoints, killer: Caller, args: Argum
 function parseFilters(killer: Caller, args: Arguments): Filter[] {
   const filters: Filter[] = [];
   let skipsKiller = true;
-  for (const options = new OptionReader(args, 0); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 0); !options.isExhausted;) {
     const [option, value] = [options.option(), options.value()];
     if (option !== 'SKIPME') filters.push(parseFilter(option, value));
     else skipsKiller = optionOf(value) === 'YES' || (optionOf(value) !== 'NO' && syntaxError());

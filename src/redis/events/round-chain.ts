@@ -98,7 +98,7 @@ export class RoundChain {
     const passed = this.#passed;
     if (passed === undefined) return;
     const rounds: RoundEvents[] = [];
-    for (let at = decided; at.counter > passed.stamp.counter && !(at.node === 0 && passed.isEmpty); ) {
+    for (let at = decided; at.counter > passed.stamp.counter && !(at.node === 0 && passed.isEmpty);) {
       const round = this.#waiting.get(idOf(at));
       if (round === undefined) return;
       rounds.push(round);

@@ -31,7 +31,7 @@ export function parseTrackingOptions(
   const flags = new Set<string>();
   const added: string[] = [];
   let redirect = 0;
-  for (const options = new OptionReader(args, 1); !options.isExhausted; ) {
+  for (const options = new OptionReader(args, 1); !options.isExhausted;) {
     const option = options.option();
     if (option === 'PREFIX') added.push(options.value());
     else if (option === 'REDIRECT') {

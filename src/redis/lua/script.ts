@@ -3,13 +3,7 @@ import type { ScriptCall } from '../commands/core/scripts.js';
 
 /** A value for Lua. Null is nil, strings are UTF-8, and objects are tables. */
 export type CallValue =
-  | null
-  | boolean
-  | number
-  | bigint
-  | string
-  | Uint8Array
-  | { readonly [field: string]: CallValue };
+  null | boolean | number | bigint | string | Uint8Array | { readonly [field: string]: CallValue };
 
 export interface ScriptSource {
   readonly sha: string;

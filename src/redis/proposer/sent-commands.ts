@@ -45,7 +45,7 @@ const MALFORMED: readonly SentCommand[] = [{ name: '', args: [] }];
 export function readCommands({ bytes, view }: Span, start: number, end: number, work?: Work): SentCommand[] {
   let commands: SentCommand[] | undefined;
   work?.spend((end - start) / 8);
-  for (let at = start + 1; at < end; ) {
+  for (let at = start + 1; at < end;) {
     const count = at + 4 <= end ? view.getUint32(at, true) : 0;
     if (count === 0 || 4 * count > end - at) return [...MALFORMED];
     work?.spend(count * WORD_COST);
@@ -73,7 +73,7 @@ export function decodeCommands(encoded: Span, work?: Work): SentCommand[] {
 /** The commands, each with only its first arguments. A command takes little time, however long it is. */
 export function* commandHeads({ bytes, view, start, length }: Span): Generator<SentCommand, void> {
   const end = start + length;
-  for (let at = start + 1; at + 8 <= end; ) {
+  for (let at = start + 1; at + 8 <= end;) {
     const words: string[] = [];
     let left = view.getUint32(at, true);
     for (at += 4; left > 0 && words.length < HEAD_WORDS; left--) {
@@ -92,7 +92,7 @@ export function* commandHeads({ bytes, view, start, length }: Span): Generator<S
 export function countReplies({ bytes, view, start, length }: Span): number {
   const end = start + length;
   let count = 0;
-  for (let at = start + 1; at + 8 <= end; ) {
+  for (let at = start + 1; at + 8 <= end;) {
     const name = latin1Of(bytes, at + 8, Math.min(end, at + 8 + Math.min(view.getUint32(at + 4, true), 16)));
     if (name !== RIGHTS && name !== LONG && name !== UNCHANGED) count++;
     let left = view.getUint32(at, true);

@@ -145,7 +145,7 @@ function lastCommandOf({ change }: SerialOperation): string[] {
   const { bytes, view, start, length } = change.value;
   const end = start + length;
   let words: string[] = [];
-  for (let at = start + 1; at + 4 <= end; ) {
+  for (let at = start + 1; at + 4 <= end;) {
     let left = view.getUint32(at, true);
     words = [];
     for (at += 4; left > 0 && at + 4 <= end; left--) {

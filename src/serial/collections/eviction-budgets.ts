@@ -169,7 +169,7 @@ export class EvictionBudgets {
   /** Takes the report of a replica, which may be this node. */
   onMessage(_topic: string, { payload }: Message): void {
     const body = new BodyReader('budgets', payload, viewOf(payload), 0, payload.length);
-    for (const member = body.u16('member'); body.at < payload.length; ) {
+    for (const member = body.u16('member'); body.at < payload.length;) {
       const [database, bytes] = [this.#databases.get(body.u8('database')), body.u64('bytes')];
       if (database === undefined) continue;
       database.budgets.set(member, bytes);

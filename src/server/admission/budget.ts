@@ -96,7 +96,7 @@ export class Budget {
   serve(most: number): number {
     const awaited = this.#awaited;
     let given = 0;
-    for (let passed = 0; passed < awaited.size && given < most; ) {
+    for (let passed = 0; passed < awaited.size && given < most;) {
       const lane = awaited.shift() as Lane;
       const share = this.#hasRoom(lane.number) ? lane.line.shift() : undefined;
       if (lane.line.size !== 0) awaited.push(lane);

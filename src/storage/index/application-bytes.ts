@@ -102,7 +102,7 @@ export class ApplicationBytes {
 
   /** Counts further partitions, with about so many slots of the index together. */
   countSome(slots: number): void {
-    for (let left = slots; left > 0 && !this.isCounted; ) {
+    for (let left = slots; left > 0 && !this.isCounted;) {
       const partition = --this.#uncountedPartitions;
       left -= this.slotsOf(partition);
       for (const tally of this.tallies) tally.clear(partition);

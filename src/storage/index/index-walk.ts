@@ -19,7 +19,7 @@ export class IndexWalk {
   /** Visits the keys in about `slots` slots. Returns true when a pass over all partitions is complete. */
   step(slots: number, visit: IndexScanCallback): boolean {
     const index = this.#index;
-    for (let left = slots; left > 0; ) {
+    for (let left = slots; left > 0;) {
       if (this.#partition >= index.partitions) {
         this.#partition = 0;
         return true;

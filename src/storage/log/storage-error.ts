@@ -9,14 +9,7 @@
  * - `io`: the disk failed.
  */
 export type StorageErrorCode =
-  | 'corrupt'
-  | 'damaged-memory'
-  | 'unsupported-format'
-  | 'bad-run'
-  | 'full'
-  | 'no-codec'
-  | 'no-key'
-  | 'io';
+  'corrupt' | 'damaged-memory' | 'unsupported-format' | 'bad-run' | 'full' | 'no-codec' | 'no-key' | 'io';
 
 /** A failure of the log. `file` and `offset` locate it; the message says what the operator can do. */
 export class StorageError extends Error {

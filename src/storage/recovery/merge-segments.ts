@@ -71,7 +71,7 @@ function groupSegments(segments: readonly Segment[], segmentBytes: number): Segm
 function mergeSegments(group: readonly Segment[], id: number, generation: number): Segment {
   const memory = new Uint8Array(group.reduce((sum, { tail }) => sum + tail, COMPACTED_OVERHEAD_BYTES));
   const output = beginCompactedSegment(id, generation, memory, group[0].firstLsn);
-  for (const records = new RecordIterator(group, SEGMENT_HEADER_BYTES); records.next(); ) {
+  for (const records = new RecordIterator(group, SEGMENT_HEADER_BYTES); records.next();) {
     const { segment, offset, size } = records;
     copyBytes(output.bytes, output.view, output.tail, segment.bytes, segment.view, offset, size);
     addCopiedRecord(output, segment, offset, size);

@@ -59,7 +59,7 @@ export class HistoryClients {
     await this.#done;
     const [client] = this.#clients;
     for (const key of this.#counts.keys()) {
-      for (let isRead = false; !isRead; ) {
+      for (let isRead = false; !isRead;) {
         isRead = (await this.#do(client, this.#processes, key, { operation: 'get', arguments: {} })) === 'ok';
       }
     }

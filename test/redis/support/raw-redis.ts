@@ -104,7 +104,7 @@ export function endOfReply(text: string, start: number): number {
 export function partsOf(reply: string): readonly string[] {
   if (!COUNTED.includes(reply[0])) return [];
   const parts: string[] = [];
-  for (let at = reply.indexOf(LINE_END) + LINE_END.length; at < reply.length; ) {
+  for (let at = reply.indexOf(LINE_END) + LINE_END.length; at < reply.length;) {
     const end = endOfReply(reply, at);
     if (end === -1) throw new Error('a reply is cut short');
     parts.push(reply.slice(at, end));

@@ -117,7 +117,7 @@ class Network {
     }
     if (cost[sink] === Number.POSITIVE_INFINITY) return undefined;
     const path: number[] = [];
-    for (let vertex = sink; vertex !== source; ) {
+    for (let vertex = sink; vertex !== source;) {
       const arc = reachedBy[vertex] ?? -1;
       path.push(arc);
       vertex = this.#arcs[arc ^ 1]?.to ?? source;

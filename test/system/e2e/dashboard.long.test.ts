@@ -436,7 +436,7 @@ async function showsLimit(
         { timeoutMs: 3000 },
       ),
     );
-  for (let stored = 0; ; ) {
+  for (let stored = 0; ;) {
     const results = await write();
     if (results.some(({ error }) => error?.code === 'memory-full')) break;
     stored += results.filter(({ error }) => error === undefined).length;

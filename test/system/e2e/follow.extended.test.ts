@@ -58,7 +58,7 @@ function startLoad(current: () => Redis | Cluster): { rounds(more: number): Prom
   })();
   return {
     rounds: async (more) => {
-      for (const until = rounds + more; rounds < until; ) await pause(20);
+      for (const until = rounds + more; rounds < until;) await pause(20);
     },
     stop: () => {
       isRunning = false;

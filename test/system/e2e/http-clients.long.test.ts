@@ -78,7 +78,7 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   t.is(await redis.ping(), 'PONG');
   t.true(Number.isInteger(await redis.dbsize()), 'as of a second ago');
   const found: string[] = [];
-  for (let cursor = '0'; ; ) {
+  for (let cursor = '0'; ;) {
     const [next, keys] = await redis.scan(cursor, { match: 'o*' });
     found.push(...keys);
     if (next === '0') break;

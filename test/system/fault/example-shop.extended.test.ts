@@ -36,7 +36,7 @@ async function takeJobs(shop: Shop): Promise<string[]> {
 /** Waits until each node answers the others, so that the next fault is the only one. */
 async function untilWhole(t: ExecutionContext, cluster: RealCluster): Promise<void> {
   const options = { directory: temporaryDirectory(t), environment: { MEMDB_URL: cluster.url('admin') } };
-  for (const endMs = performance.now() + deadlineMs; (await runMemDb(t, ['status', '--check'], options)).code !== 0; )
+  for (const endMs = performance.now() + deadlineMs; (await runMemDb(t, ['status', '--check'], options)).code !== 0;)
     if (performance.now() > endMs) throw new Error('the cluster does not recover');
 }
 

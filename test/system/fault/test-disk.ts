@@ -53,7 +53,7 @@ export class MemoryDisk {
     const file = openSync(this.#filler, 'a');
     let filled = 0;
     try {
-      for (let chunk = new Uint8Array(MIB); chunk.length > 0; ) {
+      for (let chunk = new Uint8Array(MIB); chunk.length > 0;) {
         try {
           const count = writeSync(file, chunk);
           filled += count;

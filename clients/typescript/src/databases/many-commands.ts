@@ -50,7 +50,7 @@ async function sendInParts<Result>(
   { commands, isWrite, read }: ManyCommands<Result>,
 ): Promise<Outcome<Result>[]> {
   const outcomes: Outcome<Result>[] = [];
-  for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length; ) {
+  for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length;) {
     const part = commands.slice(outcomes.length, outcomes.length + most);
     try {
       const replies = isJoinable(part) ? await sendAsOneSet(sender, part) : (await sender.send(part, isWrite)).replies;

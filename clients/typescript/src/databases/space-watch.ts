@@ -117,7 +117,7 @@ export class SpaceWatch {
     const query = (command: Words) => this.#root.query([command], asPartOfCall(options), OF_WATCH);
     const list = listOrderedNames(query, prefix);
     const versions: Versions = new Map();
-    for (let place: Uint8Array | undefined = new Uint8Array(0); place !== undefined; ) {
+    for (let place: Uint8Array | undefined = new Uint8Array(0); place !== undefined;) {
       if (this.#root.ports.clock.monotonicMs() >= endMs) return undefined;
       const { items, next } = await list(place);
       const names = items.map(({ name }) => name);

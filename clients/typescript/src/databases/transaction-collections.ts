@@ -27,8 +27,7 @@ const SORTED_SET_WRITES = ['add', 'addMany', 'increment', 'delete', 'deleteBySco
 const LIST_WRITES = ['pushFirst', 'pushLast', 'set', 'trim', 'delete'] as const;
 
 type WriteOf<Handle, Writes extends readonly (keyof Handle)[]> =
-  | Writes[number]
-  | ((typeof COMMON_WRITES)[number] & keyof Handle);
+  Writes[number] | ((typeof COMMON_WRITES)[number] & keyof Handle);
 
 /** The calls of a collection in a transaction. Its writes return nothing, since they take effect at the commit. */
 type InTransaction<Handle, Writes extends readonly (keyof Handle)[], OfBytes> = Omit<

@@ -21,7 +21,7 @@ export class WatchedKeys {
   /** Reads the first keys. A request whose reply would be too long is sent again with half of them. */
   async readSome(names: readonly Uint8Array[], options: OperationOptions): Promise<WatchedVersion[]> {
     const versions: WatchedVersion[] = [];
-    for (let bytes = 0; versions.length < names.length && bytes < REPLY_BYTES; ) {
+    for (let bytes = 0; versions.length < names.length && bytes < REPLY_BYTES;) {
       const part = names.slice(versions.length, versions.length + this.#keysPerRead);
       try {
         for (const version of await this.#read(part, options)) {

@@ -71,7 +71,7 @@ export async function finishCompaction(
     }
   };
   // An atomic database may have gone to a node that had released its own, so all must be ready at the same time.
-  for (let isSettled = false; !isSettled; ) {
+  for (let isSettled = false; !isSettled;) {
     await askUntilNone(() => inPhase('releasing'), ErasureStep.report);
     await pause(SETTLE_MS);
     const answers = await askForErasure(options, inPhase('released'), ErasureStep.report);

@@ -64,7 +64,7 @@ export async function clusterUsage(client: Client, options: UsageOptions = {}): 
   };
   const all = Array.from({ length: isAtomic ? 0 : partitions }, (_, partition) => startOf(partition));
   const readFrom = async (database: number | undefined, first: UsagePlace | undefined): Promise<void> => {
-    for (let place = first; place !== undefined; ) place = await readPage(database, place);
+    for (let place = first; place !== undefined;) place = await readPage(database, place);
     onProgress?.(++done / (all.length + atomicDatabases.length));
   };
   const readPartition = (place: UsagePlace): Promise<void> => readFrom(database, place);

@@ -27,7 +27,7 @@ function wordAt(bytes: Uint8Array, at: number): readonly [word: string, next: nu
 export async function wordsOfReply(reply: Reply, database: Pick<Database, 'pause'>): Promise<string[]> {
   const bytes = itemsOf(reply);
   const words: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const [word, next] = wordAt(bytes, at);
     if (words.push(word) % WORDS_PER_TURN === 0) await database.pause();
     at = next;

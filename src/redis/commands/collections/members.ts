@@ -175,7 +175,7 @@ function areAllShort(each: ScannedMembers['eachInOrder']): boolean {
 function parseScanOptions(words: Words, hiddenBy: string | undefined) {
   let pattern: string | undefined;
   let [wanted, isHidden] = [SCAN_DEFAULT_COUNT, false];
-  for (const options = new OptionReader(words, 0); !options.isExhausted; ) {
+  for (const options = new OptionReader(words, 0); !options.isExhausted;) {
     const option = options.option();
     if (option === 'MATCH') pattern = checkedPattern(options.value());
     else if (option === 'COUNT') wanted = numberOf(options.value());

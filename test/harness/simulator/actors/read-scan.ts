@@ -12,7 +12,7 @@ export async function readScan(
 ): Promise<string[] | undefined> {
   const names: string[] = [];
   world.chains++;
-  for (let failures = 0; failures < FAILURES_MAX; ) {
+  for (let failures = 0; failures < FAILURES_MAX;) {
     try {
       const step = await scan.next();
       if (step.done === true) {

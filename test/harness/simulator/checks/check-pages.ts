@@ -64,7 +64,7 @@ export function childrenOf(body: string): string[] {
 /** The current root of each key in the log that has one. */
 export function rootsOf(store: Store): (readonly [key: string, root: string])[] {
   const keys = new Set<string>();
-  for (const cursor = store.logCursor(0); cursor.next(); ) {
+  for (const cursor = store.logCursor(0); cursor.next();) {
     const { kind, segment, keyStart, keyLength } = cursor;
     if (kind === RecordKind.serial) keys.add(keyOfBytes(segment.bytes.subarray(keyStart, keyStart + keyLength)));
   }

@@ -34,7 +34,7 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
   };
   for (const operation of operations) noteSeen(operation);
   // A comparison that turns out to have applied has seen its expected value.
-  for (let isNew = true; isNew; ) {
+  for (let isNew = true; isNew;) {
     isNew = false;
     for (const [value, at] of writers) {
       const operation = operations[at];

@@ -55,7 +55,7 @@ function figuresOf(node: Node, application: WireApplication, wallMs: number): Ma
   for (let partition = 0; partition < sets.partitions; partition++)
     if (sets.preference(partition).some((member) => member === number))
       figures.set(partition, { held: 0, paged: 0, needed: 0 });
-  for (const cursor = store.logCursor(0); cursor.next(); ) {
+  for (const cursor = store.logCursor(0); cursor.next();) {
     const { segment, offset, kind, keyStart, keyLength } = cursor;
     const isLive = ((segment.livenessBitmapWordAt(offset) >>> (offset >>> 4)) & 1) === 1;
     if (!isLive || !isReplicatedKind(kind) || !isOf(application, cursor)) continue;

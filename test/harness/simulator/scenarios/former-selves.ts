@@ -98,7 +98,7 @@ class Run extends IncidentRun<SimWorld> {
         members.length === names.length && names.every((name) => cluster.node(name).notReadyReason() === undefined)
       );
     };
-    for (const endMs = world.nowMs + SETTLED_MS; !isSettled() && world.nowMs < endMs; ) world.run(world.nowMs + 100);
+    for (const endMs = world.nowMs + SETTLED_MS; !isSettled() && world.nowMs < endMs;) world.run(world.nowMs + 100);
     const nodes = cluster.topology?.nodes.map(({ number, address, standing }) => `${number} ${address} ${standing}`);
     if (!isSettled()) this.fail(`the cluster does not settle with one member at each address: ${nodes?.join(', ')}`);
     for (const text of cluster.fatalTexts()) this.fail(text);

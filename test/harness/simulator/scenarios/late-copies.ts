@@ -105,7 +105,7 @@ class Run extends ClientRun {
   /** The values of the key's plain records in a node's log, by their stamps. */
   #valuesIn(name: string, key: string): string[] {
     const found: [number, string][] = [];
-    for (const cursor = this.#cluster.node(name).store?.logCursor(0); cursor?.next() === true; ) {
+    for (const cursor = this.#cluster.node(name).store?.logCursor(0); cursor?.next() === true;) {
       const text = Buffer.from(
         cursor.segment.bytes.subarray(cursor.keyStart, cursor.keyStart + key.length + 3),
       ).toString();

@@ -137,7 +137,7 @@ class Run {
       cluster.members.includes(victim) &&
       cluster.topology?.pending === undefined &&
       cluster.names.every((name) => cluster.node(name).notReadyReason() === undefined);
-    for (const endMs = world.nowMs + REPLACED_MS; world.nowMs < endMs; ) {
+    for (const endMs = world.nowMs + REPLACED_MS; world.nowMs < endMs;) {
       if (isDone()) return;
       await world.play(world.nowMs + 50);
     }

@@ -171,7 +171,7 @@ class Run extends ClientRun {
     const count = async (follower: SentinelFollower, at: number): Promise<void> => {
       const key = `${follower.name} ${this.world.nowMs}`;
       let connection: RedisConnection | undefined;
-      for (let next = 1; !isOver; ) {
+      for (let next = 1; !isOver;) {
         // Every second one moves when it is told. The others stay until the connection closes, and then resend, like ioredis.
         if (at % 2 === 1 && connection?.host !== follower.master) connection?.close();
         if (connection?.isClosed !== false) connection = new RedisConnection(follower.ports, follower.master ?? '');

@@ -48,7 +48,7 @@ class Run extends ClientRun {
     this.begin('line', key);
     const waiters: RedisConnection[] = [];
     while (waiters.length < 8) waiters.push(await this.#sleeper([key]));
-    for (let pushed = 0; pushed < waiters.length; ) {
+    for (let pushed = 0; pushed < waiters.length;) {
       const elements = Array.from({ length: 1 + this.random.below(3) }, () => `${pushed++}`);
       await this.settle(this.#push(await this.#connect(), key, ...elements));
       await this.pass(SOON_MS);

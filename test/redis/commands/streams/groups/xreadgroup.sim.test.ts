@@ -42,7 +42,7 @@ for (const database of [0, 16]) {
     const add = async (bytes: number): Promise<string> => `${await ask(`XADD a 1-* f ${'v'.repeat(bytes)}`)}`;
     // Compaction makes room for a while.
     for (const bytes of [20_000, 900])
-      for (let refusals = 0; refusals < 20; ) refusals = (await add(bytes)).startsWith('-') ? refusals + 1 : 0;
+      for (let refusals = 0; refusals < 20;) refusals = (await add(bytes)).startsWith('-') ? refusals + 1 : 0;
     t.regex(await add(900), /^-OOM/);
     t.regex(`${await ask(`XREADGROUP GROUP g ${'n'.repeat(1000)} COUNT 1 STREAMS a >`)}`, /^a,1-0,/);
     t.is(await ask('XACK a g 1-0'), 1);
