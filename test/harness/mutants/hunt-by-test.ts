@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import type { Hunt } from './hunt-mutant.js';
 
-const AVA = 'node_modules/ava/entrypoints/cli.mjs';
+const AVA = 'node_modules/ava/entrypoints/cli.js';
 const PLANT = new URL('./plant-in-test.js', import.meta.url);
 
 /** Runs a test file with a mutant. It has caught the mutant if one of its tests fails then, and passes without. */

@@ -7,7 +7,7 @@ import { SelectionError, selectTests } from './select-tests.js';
 import { processesOf } from './shared-processes.js';
 
 const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
-const AVA = 'node_modules/ava/entrypoints/cli.mjs';
+const AVA = 'node_modules/ava/entrypoints/cli.js';
 const ISOLATE = new URL('./isolate.js', import.meta.url);
 
 process.exitCode = main(process.argv.slice(2));
