@@ -52,7 +52,7 @@ test.serial('an unexpected error outside a gRPC method ends its call, and is rep
   for (const authority of ['a:b:[', 'a'])
     await once(session.request({ ':method': 'POST', ':path': '/a', ':authority': authority }).end().resume(), 'close');
   session.destroy();
-  t.deepEqual(reported, [error], 'a malformed URL is none');
+  t.deepEqual(reported, [error, error], 'a malformed authority causes no other');
 });
 
 test.serial('a client that hangs up within its body causes no unexpected error', async (t) => {

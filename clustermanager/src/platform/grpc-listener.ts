@@ -125,7 +125,7 @@ export class GrpcListener {
         return;
       }
       const asked = universalRequestFromNodeRequest(request, response, undefined, undefined);
-      const answer = URL.canParse(asked.url) ? await this.#drain.track(this.#run(call, asked, response)) : undefined;
+      const answer = await this.#drain.track(this.#run(call, asked, response));
       if (answer === undefined) response.destroy();
       else await universalResponseToNodeResponse(answer, response);
     } catch {

@@ -7,7 +7,7 @@ import { plantMutant } from '../../mutants/plant-mutant.js';
 const [mutant] = process.argv.slice(2);
 const planted = mutant === undefined ? undefined : plantMutant(mutant);
 const { simulate } = await import('./simulate.js');
-await planted?.confirm();
+planted?.confirm();
 
 process.on('message', (options: Parameters<typeof simulate>[0]) => {
   void simulate(options).then((report) => process.send?.(report));
