@@ -137,6 +137,19 @@ staged('two calls on a counter keep their order', { nodes: 3 }, async (t, { db }
   }
 });
 
+staged('a plain add ends the survey of a deletion that waits for a majority', { nodes: 3 }, async (t, stage) => {
+  const { db, world, cluster } = stage;
+  const names = Array.from({ length: 12 }, (_, at) => `c${at}`);
+  for (const node of cluster.names.slice(1)) world.pause(node);
+  for (const name of names)
+    db.counter(name)
+      .delete()
+      .catch(() => {});
+  await new Promise<void>((resolve) => world.at(world.nowMs + 10, resolve));
+  const adds = names.map((name) => db.counter(name).add(1n, { consistency: 'one', timeoutMs: 40 }));
+  t.true((await Promise.allSettled(adds)).some(({ status }) => status === 'fulfilled'));
+});
+
 staged('a plain add waits for no frozen node, whatever was called before it', { nodes: 3 }, async (t, stage) => {
   const { db, world, cluster } = stage;
   const names = Array.from({ length: 60 }, (_, at) => `c${at}`);

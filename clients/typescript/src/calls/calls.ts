@@ -16,6 +16,7 @@ import type {
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
 import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
+import { onAbort } from '../request/on-abort.js';
 import { Form, INNER_KEYS, LANE, type LaneOption, type Operation } from '../request/operation.js';
 import { PING, type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
 import type { QueuedCall } from '../request/queued-call.js';
@@ -161,20 +162,35 @@ export class Calls {
     });
   }
 
-  /** Runs a call whose steps share one time limit, and one place among the calls on `name`. */
-  inSteps(
+  /**
+   * Runs the two steps of a counter's deletion, which share one time limit, and one place among the calls on `name`. `found` is
+   * undefined if the survey was given up for a plain add.
+   */
+  afterSurvey<Found>(
     name: SerialName,
     options: OperationOptions | undefined,
-    work: (step: <Result>(begin: (options: OperationOptions) => Promise<Result>) => Promise<Result>) => Promise<void>,
+    survey: (options: OperationOptions) => Promise<Found>,
+    act: (options: OperationOptions, found: Found | undefined) => Promise<void>,
   ): Promise<void> {
     return this.runLongCall(options, async (begun) => {
       const { turn, operations } = this.#dispatcher;
       const endMs = turn.readClock() + this.timeoutOf(begun);
       const place = await this.#reserve(name, begun);
-      const leftMs = (): number => Math.max(1, Math.ceil(endMs - turn.readClock()));
+      const limits = (): OperationOptions => ({
+        ...begun,
+        timeoutMs: Math.max(1, Math.ceil(endMs - turn.readClock())),
+      });
+      place.hurry ??= new AbortController();
+      const { hurry } = place;
+      const stopListening = onAbort(begun.signal, () => hurry.abort());
       try {
-        await work((begin) => operations.order.inPlaceOf(place, () => begin({ ...begun, timeoutMs: leftMs() })));
+        const found = await operations.order
+          .inPlaceOf(place, async () => survey({ ...limits(), signal: hurry.signal }))
+          .catch((error: unknown) => (hurry.signal.aborted ? undefined : Promise.reject(error)));
+        // Without an `await`, so that later calls can follow this step at once.
+        return operations.order.inPlaceOf(place, () => act(limits(), found));
       } finally {
+        stopListening();
         operations.order.end(place, 'none');
       }
     });

@@ -183,6 +183,17 @@ export class CallOrder {
     this.wake(later);
   }
 
+  /** Tells the deletions before a plain add to give up their surveys, which may be waiting for a majority. */
+  hurryDeletions(add: QueuedCall): void {
+    for (let { earlier } = add; earlier !== undefined; earlier = earlier.earlier) {
+      if (earlier.kind !== Kind.alone) continue;
+      earlier.hurry ??= new AbortController();
+      const { hurry } = earlier;
+      // The dispatcher is in the middle of an update.
+      void Promise.resolve().then(() => hurry.abort());
+    }
+  }
+
   /** Takes the earlier calls out of the queue of a plain add that has waited long enough, unless one is a deletion. */
   letPass(add: QueuedCall): void {
     for (let { earlier } = add; earlier !== undefined; earlier = earlier.earlier)

@@ -102,6 +102,8 @@ export class QueuedCall {
   sequence = 0;
   /** The operation that waits for its turn. */
   waiting: Pooled | undefined = undefined;
+  /** Of the place that a counter's deletion has reserved: it aborts once a plain add waits behind it. */
+  hurry: AbortController | undefined = undefined;
   /** Whether an attempt was given up that may have been applied, or may yet be. */
   isInDoubt = false;
   /** Whether it was last sent behind another call. */
