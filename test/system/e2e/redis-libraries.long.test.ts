@@ -77,7 +77,7 @@ test('keyv stores values with a TTL and in batches, and clears a namespace', asy
     { key: 'd', value: 2 },
   ]);
   t.deepEqual(await keyv.hasMany(['c', 'absent', 'd']), [true, false, true]);
-  t.true(await keyv.delete(['c', 'absent']));
+  t.deepEqual(await keyv.delete(['c', 'absent']), [true, false]);
   t.deepEqual(await keyv.hasMany(['c', 'd']), [false, true]);
   await other.set('stays', 'x');
   await keyv.clear();

@@ -38,7 +38,10 @@ for (const [nodes, ci] of [
         );
         for (const program of programs) if (nodes > 1 && program.running) program.signal('SIGKILL');
         const ends = await Promise.all(programs.map((program) => program.ended));
-        t.true(ends.some(({ code, stderr }) => code === 70 && /"event":"fatal".*(EIO|EROFS)/.test(stderr)));
+        t.true(
+          ends.some(({ code, stderr }) => code === 70 && /"event":"fatal".*(EIO|EROFS)/.test(stderr)),
+          ends.map(({ code, stderr }) => `${code}: ${stderr.slice(-1500)}`).join('\n'),
+        );
         await load.stop();
         disk.unmount();
         disk.mount();
