@@ -3,6 +3,7 @@ import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, statSync, symlin
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import { createFile, TEMPORARY_SUFFIX } from '../../src/platform/disk/file-calls.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { DiskError } from '../../src/ports/disk.js';
 
@@ -148,4 +149,12 @@ test("what root creates in another user's directory belongs to that user", async
   for (const name of ['.', 'LOCK', 'a', 'a/b', 'a/b/now', 'later', 'segment'])
     t.like({ ...statSync(join(disk.directory, name)) }, { uid: 1234, gid: 5678 }, name);
   await disk.close();
+});
+
+test('a file that cannot be created or removed reports the first error, with the code of the system', (t) => {
+  const disk = diskOf(t);
+  mkdirSync(join(disk.directory, `file${TEMPORARY_SUFFIX}`));
+  t.throws(() => createFile(join(disk.directory, 'file'), () => {}), { code: 'EISDIR', message: /open/ });
+  t.throws(() => disk.remove(`file${TEMPORARY_SUFFIX}`), { instanceOf: DiskError, message: /EISDIR|EPERM/ });
+  t.notThrows(() => disk.remove('absent'));
 });

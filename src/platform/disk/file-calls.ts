@@ -11,6 +11,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  unlinkSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { systemErrorCode } from './disk-error.js';
@@ -57,8 +58,21 @@ export function createFile(path: string, write: (descriptor: number) => void): v
     renameSync(temporary, path);
     withFile(dirname(path), 'r', fsyncSync);
   } catch (error) {
-    rmSync(temporary, { force: true });
+    try {
+      unlinkSync(temporary);
+    } catch {
+      // The first error says what is wrong, and the next start removes what is left.
+    }
     throw error;
+  }
+}
+
+/** Removes a file if it exists. Unlike `rmSync`, it throws errors that have the system's code. */
+export function unlinkIfPresent(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch (error) {
+    if (systemErrorCode(error) !== 'ENOENT') throw error;
   }
 }
 
