@@ -231,7 +231,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     this.start(read);
   }
 
-  /** Whether `session` has a deletion of a counter with this hash here or, with `orRead`, a read. Nothing waits for a survey. Hot path. */
+  /** Whether `session` has a deletion of a counter with this hash here or, with `orRead`, a read. A survey does not count. Hot path. */
   isInFlight(session: object, hash: number, orRead: boolean): boolean {
     for (let read = this.#inFlight.first(saltedHash(session, hash)); read !== undefined; read = read.following)
       if (read.hash === hash && read.target?.session === session && (read.isDeletion || (orRead && !read.isSurvey)))

@@ -164,3 +164,12 @@ test('a write does not pass a read that an earlier write has stopped waiting for
   t.is(order.admit(hurried, link, 'hurried'), link);
   t.true(followsRead(next));
 });
+
+test('a plain add seals a deletion also if a read is between them', (t) => {
+  const order = new CallOrder(() => {});
+  const link = {} as Parameters<CallOrder['depart']>[1];
+  const [deletion, read, add] = [Kind.alone, Kind.read, Kind.commuting].map((kind) => order.enter(kind, 1));
+  for (const call of [deletion, read]) order.depart(call, link, 0);
+  t.is(order.admit(add, link, 'add'), link);
+  t.true(deletion.isSealed);
+});

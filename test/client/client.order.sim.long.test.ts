@@ -150,6 +150,13 @@ staged('a plain add ends the survey of a deletion that waits for a majority', { 
   t.true((await Promise.allSettled(adds)).some(({ status }) => status === 'fulfilled'));
 });
 
+staged('the deletion of a counter ends at once when its signal fires', { nodes: 3 }, async (t, { db }) => {
+  const stopper = new AbortController();
+  const deletion = db.counter('absent').delete({ signal: stopper.signal });
+  stopper.abort();
+  await t.throwsAsync(deletion, { code: 'aborted' });
+});
+
 staged('a plain add waits for no frozen node, whatever was called before it', { nodes: 3 }, async (t, stage) => {
   const { db, world, cluster } = stage;
   const names = Array.from({ length: 60 }, (_, at) => `c${at}`);

@@ -183,15 +183,20 @@ export class Calls {
       place.hurry ??= new AbortController();
       const { hurry } = place;
       const stopListening = onAbort(begun.signal, () => hurry.abort());
+      const leavePlace = (): void => operations.order.end(place, 'none');
+      if (begun.signal?.aborted === true) hurry.abort();
       try {
         const found = await operations.order
           .inPlaceOf(place, async () => survey({ ...limits(), signal: hurry.signal }))
           .catch((error: unknown) => (hurry.signal.aborted ? undefined : Promise.reject(error)));
-        // Without an `await`, so that later calls can follow this step at once.
-        return operations.order.inPlaceOf(place, () => act(limits(), found));
+        const acting = operations.order.inPlaceOf(place, () => act(limits(), found));
+        // A plain add may follow this step on its connection.
+        if (hurry.signal.aborted) leavePlace();
+        else hurry.signal.addEventListener('abort', leavePlace);
+        await acting;
       } finally {
         stopListening();
-        operations.order.end(place, 'none');
+        leavePlace();
       }
     });
   }
@@ -363,7 +368,7 @@ export class Calls {
       const { id, isRepeated, skip } = attempt;
       this.#session.observe(id.sequence);
       const [body, target] = [ask.encode(id, isRepeated, undefined), { kind: 'owners', name: ask, skip } as const];
-      return this.prepared({ opcode: ask.opcode, body, target, hasEffect: true, read }, options);
+      return this.prepared({ opcode: ask.opcode, body, target, hasEffect: true, isAttempt: true, read }, options);
     }
     return new Promise((resolve, reject) => {
       this.#checkOpen(options);

@@ -47,6 +47,7 @@ export class CallOrder {
     const earlier = later === undefined ? queue.last : later.earlier;
     const place = new QueuedCall(kind, (call ?? later)?.number ?? ++this.#calls, call);
     place.queue = queue;
+    if (kind === Kind.alone) queue.deletions++;
     place.earlier = earlier;
     place.later = later;
     if (earlier === undefined) queue.first = place;
@@ -90,7 +91,9 @@ export class CallOrder {
       if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return undefined;
       // It could name only one of the calls before it.
       if (call.isInDoubt && call.kind === Kind.serial && call.sibling !== undefined) return undefined;
-      seals ||= !mayFollow(ahead, call) && !(haste === 'add' && ahead.kind === Kind.read);
+      // A deletion before that read must never be repeated behind the add.
+      const sparesRead = haste === 'add' && ahead.kind === Kind.read && (place.queue as KeyQueue).deletions === 0;
+      seals ||= !mayFollow(ahead, call) && !sparesRead;
       if ((seals && haste === undefined) || (link !== undefined && link !== ahead.link)) return undefined;
       link = ahead.link as Link;
     }
@@ -185,10 +188,11 @@ export class CallOrder {
 
   /** Tells the deletions before a plain add to give up their surveys, which may be waiting for a majority. */
   hurryDeletions(add: QueuedCall): void {
-    for (let { earlier } = add; earlier !== undefined; earlier = earlier.earlier) {
-      if (earlier.kind !== Kind.alone) continue;
-      earlier.hurry ??= new AbortController();
-      const { hurry } = earlier;
+    for (let place: QueuedCall | undefined = add; place?.hasHurried === false; place = place.earlier) {
+      place.hasHurried = true;
+      if (place.kind !== Kind.alone) continue;
+      place.hurry ??= new AbortController();
+      const { hurry } = place;
       // The dispatcher is in the middle of an update.
       void Promise.resolve().then(() => hurry.abort());
     }
@@ -205,6 +209,7 @@ export class CallOrder {
     const { earlier, later } = place;
     const queue = place.queue as KeyQueue;
     place.queue = place.earlier = place.later = undefined;
+    if (place.kind === Kind.alone) queue.deletions--;
     if (earlier === undefined) queue.first = later;
     else earlier.later = later;
     if (later === undefined) queue.last = earlier;

@@ -56,6 +56,8 @@ export interface PreparedRequest<Result = unknown> {
   readonly hasEffect?: boolean;
   /** True if the request has an operation id, so that `db.resolve` can report whether it was applied. */
   readonly hasId?: boolean;
+  /** True for one attempt of a serial write whose id a gateway has chosen. */
+  readonly isAttempt?: boolean;
   /** True for a long poll, whose late reply does not mark the node as unresponsive. It uses none of the send window. */
   readonly isLongPoll?: boolean;
   /** The number of cluster resets when the request was made. If set, the request fails unsent after a further reset. */

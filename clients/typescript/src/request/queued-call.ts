@@ -58,6 +58,8 @@ export class KeyQueue {
   onTheirWay = 0;
   /** Whether a call has come back while others are on their way. None leaves until they have all ended or come back. */
   isDisturbed = false;
+  /** How many of its places are `Kind.alone`, as those of a counter's deletion are. */
+  deletions = 0;
   /** No later plain write than this is in doubt. */
   lastInDoubt: QueuedCall | undefined = undefined;
   /** The `number` and the id's sequence of the latest serial write that has left. */
@@ -104,6 +106,8 @@ export class QueuedCall {
   waiting: Pooled | undefined = undefined;
   /** Of the place that a counter's deletion has reserved: it aborts once a plain add waits behind it. */
   hurry: AbortController | undefined = undefined;
+  /** Whether the deletions before it were told of a plain add. */
+  hasHurried = false;
   /** Whether an attempt was given up that may have been applied, or may yet be. */
   isInDoubt = false;
   /** Whether it was last sent behind another call. */
