@@ -1,5 +1,6 @@
 import { EventEmitter, once } from 'node:events';
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { Agent, request } from 'node:https';
 import { Code, ConnectError, createClient, type Interceptor, type Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
 import { MemDbError } from '@memdb/client';
@@ -14,7 +15,12 @@ import {
   KeyValue,
   Outcome,
 } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import { BATCH_OPERATIONS_MAX, BUDGET_BYTES_MAX, CALL_TIMEOUT_MS_MAX } from '@memdb/clustermanager/parts/limits.js';
+import {
+  BATCH_OPERATIONS_MAX,
+  BUDGET_BYTES_MAX,
+  CALL_TIMEOUT_MS_MAX,
+  KEEP_ALIVE_MS,
+} from '@memdb/clustermanager/parts/limits.js';
 import { ErrorCode, type ErrorCodeName } from '@memdb/protocol';
 import test from 'ava';
 import { grpcServer } from '../harness/support/grpc-server.js';
@@ -245,6 +251,9 @@ test('the gRPC port with TLS serves all protocols over HTTP/2 and 1.1, and reloa
     for (const httpVersion of ['1.1', '2'] as const) t.is(await get(kind, httpVersion, first.cert), 'k');
   }
   t.is(await get(createGrpcTransport as typeof createConnectTransport, '2', first.cert), 'k');
+  const asked = request({ host: '127.0.0.1', port, ca: first.cert, agent: new Agent({ keepAlive: true }) }).end();
+  const [response] = await once(asked, 'response');
+  t.is(response.destroy().headers['keep-alive'], `timeout=${KEEP_ALIVE_MS / 1000}`);
   listener.setTls(second);
   t.is(await get(createConnectTransport, '2', second.cert), 'k');
 });

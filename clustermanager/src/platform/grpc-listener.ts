@@ -64,6 +64,7 @@ export class GrpcListener {
       maxHeaderListSize: HEADER_BYTES_MAX,
       initialWindowSize: GRPC_WINDOW_BYTES,
     };
+    const http1Options = { keepAliveTimeout: KEEP_ALIVE_MS };
     const handle = (request: Http2ServerRequest, response: Http2ServerResponse): void => {
       void this.#answer(request, response);
     };
@@ -71,7 +72,14 @@ export class GrpcListener {
       tls === undefined
         ? createServer({ maxSessionMemory, settings }, handle)
         : createSecureServer(
-            { maxSessionMemory, settings, ...tls, allowHTTP1: true, handshakeTimeout: REQUEST_TIMEOUT_MS },
+            {
+              maxSessionMemory,
+              settings,
+              ...tls,
+              allowHTTP1: true,
+              http1Options,
+              handshakeTimeout: REQUEST_TIMEOUT_MS,
+            },
             handle,
           );
     this.#server.maxConnections = GRPC_CONNECTIONS_MAX;

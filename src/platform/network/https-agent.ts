@@ -42,7 +42,7 @@ class TunnelAgent extends HttpsProxyAgent<string> {
       .connect(request, {
         ...target,
         secureEndpoint: true,
-        // The library leaves out a host that is an IP address, and Node.js would then expect the name of the proxy.
+        // The certificate must name the target, also if that is an IP address.
         checkServerIdentity: (_, certificate) => checkHost(host, certificate),
       })
       .catch(({ message, code = 'ECONNRESET' }: NodeJS.ErrnoException) => {
