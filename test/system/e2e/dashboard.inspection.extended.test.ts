@@ -75,9 +75,9 @@ test.serial('an administrator browses, edits and deletes keys on a phone, and cl
   await shows(t, page, 'Hash of 2 elements');
 
   await tab(page, 'Keys');
-  await page.getByLabel('Store').selectOption('Database 16 (1 key)');
+  await page.getByLabel('Store', { exact: true }).selectOption('Database 16 (1 key)');
   await shows(t, page, 'job:');
-  await page.getByLabel('Store').selectOption('Main store');
+  await page.getByLabel('Store', { exact: true }).selectOption('Main store');
   await treeName(page, 'user:').click();
   await shows(t, page, MARKUP);
   await page.keyboard.press('Delete');

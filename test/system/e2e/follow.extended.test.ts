@@ -1,7 +1,8 @@
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import test, { type ExecutionContext } from 'ava';
 import { Queue, Worker } from 'bullmq';
 import { Cluster, Redis } from 'ioredis';
@@ -224,13 +225,12 @@ test.serial(
       ...ports.map((own) => startRedis(t, own, words(own))),
     ]);
     const [firstId, secondId] = await Promise.all(servers.map((server) => server.cluster('MYID')));
-    const administer = (...given: string[]): void => {
-      const { status, stdout } = spawnSync('redis-cli', ['--cluster', ...given, '--cluster-yes'], { encoding: 'utf8' });
-      t.is(status, 0, stdout);
-    };
+    // The load goes on meanwhile, and the output of the servers and the follower is read.
+    const administer = (...given: string[]): Promise<unknown> =>
+      promisify(execFile)('redis-cli', ['--cluster', ...given, '--cluster-yes']);
     const [seed, ...others] = ports.map((own) => `127.0.0.1:${own}`);
-    administer('create', seed, others[0], others[1]);
-    administer('add-node', others[2], seed, '--cluster-slave', '--cluster-master-id', `${firstId}`);
+    await administer('create', seed, others[0], others[1]);
+    await administer('add-node', others[2], seed, '--cluster-slave', '--cluster-master-id', `${firstId}`);
     await eventually(async () => /master_link_status:up/.test(await servers[3].info()));
     const cluster = new Cluster([{ host: '127.0.0.1', port }]).on('error', () => {});
     t.teardown(() => cluster.disconnect());
@@ -246,7 +246,16 @@ test.serial(
     await load.rounds(50);
     await eventually(async () => spawnSync('redis-cli', ['--cluster', 'check', others[0]]).status === 0);
     const from = `${await servers[3].cluster('MYID')}`;
-    administer('reshard', others[0], '--cluster-from', from, '--cluster-to', `${secondId}`, '--cluster-slots', '40');
+    await administer(
+      'reshard',
+      others[0],
+      '--cluster-from',
+      from,
+      '--cluster-to',
+      `${secondId}`,
+      '--cluster-slots',
+      '40',
+    );
     await follower.printed(/moves slots/);
     await untilInStep(follower);
     await load.rounds(50);

@@ -123,7 +123,7 @@ test("the previous release's cluster is upgraded under the load of its client, a
   await checkEncryptionAndBack(t, checkout);
 });
 
-/** The previous release refuses a directory while it is encrypted, and reads it once it is decrypted. */
+/** The previous release refuses an encrypted directory without its key, and reads it once it is decrypted. */
 async function checkEncryptionAndBack(t: ExecutionContext, checkout: string): Promise<void> {
   const environment: Record<string, string> = {};
   const cluster = await RealCluster.start(t, { nodes: 1, place: () => ({ checkout, environment }) });
@@ -144,7 +144,7 @@ async function checkEncryptionAndBack(t: ExecutionContext, checkout: string): Pr
   await (await launchWith(key)).logged('serving');
   const { code, stderr } = await (await launchWith(undefined)).ended;
   t.is(code, 1);
-  t.regex(stderr, /MANIFEST has format 4/);
+  t.regex(stderr, /is encrypted with key \w+, and storage.encryption_key_file has no key/);
   await (await launchWith(`turn-encryption-off\n${key}`)).logged('serving');
   await (await launchWith(undefined)).logged('serving');
   t.deepEqual(await readEveryKind(await cluster.connect({ timeoutMs: 20_000 })), EVERY_KIND);
