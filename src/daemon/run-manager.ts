@@ -6,6 +6,7 @@ import { ConfigError } from '../config/config-error.js';
 import type { LoadedConfig } from '../config/load-config.js';
 import { demandsTls } from '../model/tls-mark.js';
 import type { TlsCredentials } from '../platform/network/tls-credentials.js';
+import { keepGarbageYoung } from '../platform/process/heap-growth.js';
 import { openParentChannel, type ParentChannel } from '../platform/process/parent-channel.js';
 import { SystemRandom } from '../platform/process/system-random.js';
 import { SystemTimers } from '../platform/process/system-time.js';
@@ -91,6 +92,7 @@ async function start(
     random: new SystemRandom(),
     telemetry,
   });
+  keepGarbageYoung();
   try {
     const started = await startManager({
       clusterName: cluster.name,

@@ -5,6 +5,14 @@ import { containerMemory } from './container-memory.js';
 const CONTAINER_BYTES_MIN: number = 1024 * 1024 * 1024;
 
 /**
+ * After one burst of long requests, V8 would make the objects of all later ones in its old generation, where they keep each request's
+ * garbage alive (docs/decisions/runtime.md#garbage-that-dies-young).
+ */
+export function keepGarbageYoung(): void {
+  setFlagsFromString('--no-allocation-site-pretenuring');
+}
+
+/**
  * Lets the heap and new buffers grow to four times the live heap between two full garbage collections
  * (docs/decisions/runtime.md).
  */

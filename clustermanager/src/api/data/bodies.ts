@@ -35,8 +35,7 @@ export function limitJson(
 export async function parseJsonBody({ req }: DataRequest, form: JsonLimits): Promise<void> {
   const bytes = new Uint8Array(await req.raw.arrayBuffer().catch(throwTruncatedBody));
   const { text, parsed } = bytes.length === 0 ? { text: '', parsed: {} } : readJson(bytes, form);
-  req.text = async () => text;
-  req.json = async () => parsed as never;
+  Object.assign(req, { text: async () => text, json: async () => parsed });
 }
 
 function hasBody(headers: Headers): boolean {
