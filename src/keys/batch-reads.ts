@@ -11,13 +11,14 @@ import {
 } from '@memdb/protocol';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { Span } from '../model/span.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyTarget, saltedHash } from '../requests/replies.js';
 import { Request } from '../requests/request.js';
 import type { Store } from '../storage/store.js';
 import type { LocalReads } from './local-reads.js';
 import type { KeyReads } from './reads.js';
-import type { Replica } from './replica.js';
+import type { HeldVersion, Replica } from './replica.js';
 
 /** The body of a comparison fits a frame at the smallest limits of a node. */
 const BODY_BYTES_MAX: number = 32 * 1024;
@@ -35,7 +36,12 @@ export interface BatchReadsOptions extends QuorumReadsOptions {
   readonly localReads: LocalReads;
 }
 
-/** The keys of one `getMany` that have the same replicas. The lists have an item for each. */
+/** The proposer of a serial key, which wants to know whether its own record is the key's decided state. */
+export interface ConfirmationListener {
+  onConfirmation(number: number, isConfirmed: boolean): void;
+}
+
+/** Keys that have the same replicas: those of one `getMany`, which is its `target`, or else those of listeners. The lists have an item for each. */
 class Comparison extends QuorumRead {
   /** The body of its `compareVersions`. */
   readonly body: OutgoingBuffer = new OutgoingBuffer();
@@ -43,27 +49,51 @@ class Comparison extends QuorumRead {
   readonly hashes: number[] = [];
   /** The batch, or its wrapper for a sampled key. All have the same `out`. */
   readonly targets: ReplyTarget[] = [];
+  readonly listeners: ConfirmationListener[] = [];
+  /** Or the numbers of the confirmations. */
   readonly correlations: number[] = [];
   /** Of this node's record when it was compared; 0 without one. */
   readonly lsns: number[] = [];
   /** Bit mask of the other replicas that hold the same version. */
   readonly agreeing: number[] = [];
+
+  /** Returns the index of the new item. */
+  add(hash: number, key: Span, version: HeldVersion, correlation: number): number {
+    const { body } = this;
+    const at = body.reserve(VERSION_HEADER_BYTES + key.length);
+    body.view.setUint32(at, version.held | (key.length << 16), true);
+    writeStamp(body.view, at + 4, version.counter, version.node);
+    key.copyTo(body.bytes, body.view, at + VERSION_HEADER_BYTES);
+    const index = this.count++;
+    this.hashes[index] = hash;
+    this.correlations[index] = correlation;
+    this.lsns[index] = version.lsn;
+    this.agreeing[index] = 0;
+    return index;
+  }
+
+  /** Whether a majority holds this node's version of an item. */
+  isAgreed(index: number): boolean {
+    return this.isQuorum(this.agreeing[index] | (1 << this.set.selfIndex));
+  }
 }
 
 /**
  * Coordinates the quorum reads of a `getMany` together (docs/design/quorum.md#batches). A key on which a majority agrees is answered
- * from this node's store. Whatever else happens to it, it becomes a read of its own. Hot path.
+ * from this node's store. Whatever else happens to it, it becomes a read of its own. The confirmations of serial keys that one turn
+ * needs share a comparison in the same way. Hot path.
  *
  * Invariant: a key is answered here only with the very record that a majority has vouched for, after its request had arrived.
  */
 export class BatchReads extends QuorumReads<Comparison> {
   readonly #options: BatchReadsOptions;
-  /** The comparisons that are not sent yet, by the index of their replica set. */
+  /** The comparisons that are not sent yet, by their `placeOf`. */
   readonly #unsent: Map<number, Comparison> = new Map();
   readonly #pool: Comparison[] = [];
   /** How many unanswered keys there are, by their `saltedHash`. */
   readonly #filter: Uint32Array = new Uint32Array(FILTER_SLOTS);
   readonly #request: Request = new Request();
+  readonly #key: Span = new Span();
   #keys = 0;
 
   constructor(options: BatchReadsOptions) {
@@ -81,52 +111,67 @@ export class BatchReads extends QuorumReads<Comparison> {
   take(request: Request, set: ReplicaSet): boolean {
     const { target, keyValue } = request;
     const { hash, bytes, view, keyStart, keyLength } = keyValue;
-    const itemBytes = VERSION_HEADER_BYTES + keyLength;
-    if (request.consistency !== Consistency.quorum || itemBytes > BODY_BYTES_MAX || !this.#mayCompare(hash))
+    if (request.consistency !== Consistency.quorum || !this.#mayCompare(keyLength) || !this.#mayAnswer(hash))
       return false;
-    let comparison = this.#unsent.get(set.index);
-    if (
-      comparison !== undefined &&
-      (comparison.target?.out !== target.out || comparison.body.end + itemBytes > BODY_BYTES_MAX)
-    ) {
-      this.#unsent.delete(set.index);
-      this.start(comparison);
-      comparison = undefined;
-    }
-    const version = this.#options.replica.vouchedVersion(hash, view, keyStart, keyLength);
-    if (version === undefined) return false;
-    comparison ??= this.#open(request, set);
-    const { body } = comparison;
-    const at = body.reserve(itemBytes);
-    body.view.setUint32(at, version.held | (keyLength << 16), true);
-    writeStamp(body.view, at + 4, version.counter, version.node);
-    copyBytes(body.bytes, body.view, at + VERSION_HEADER_BYTES, bytes, view, keyStart, keyLength);
-    const index = comparison.count++;
-    comparison.hashes[index] = hash;
-    comparison.targets[index] = target;
-    comparison.correlations[index] = request.correlation;
-    comparison.lsns[index] = version.lsn;
-    comparison.agreeing[index] = 0;
+    const { replica, store } = this.#options;
+    this.#makeRoom(set, keyLength, target);
+    const version = replica.vouchedVersion(hash, view, keyStart, keyLength);
+    if (version === undefined || (store.found.serial && store.found.head.isCollection)) return false;
+    const comparison = this.#unsent.get(placeOf(set, target)) ?? this.#open(set, hash, request.deadlineMs, target);
+    const key = this.#key.point(bytes, view, keyStart, keyLength);
+    comparison.targets[comparison.add(hash, key, version, request.correlation)] = target;
+    key.clear();
     this.#filter[slotOf(target.session, hash)]++;
     this.#keys++;
     return true;
   }
 
-  /** The first replica of a cache must see all reads, since it evicts. */
-  #mayCompare(hash: number): boolean {
-    const { sets, store, zones, self } = this.#options;
-    if (this.#keys >= KEYS_IN_FLIGHT_MAX || !capabilitiesOf(sets.format).wholeBatches) return false;
-    return !store.evicts || zones.nearestReplicasOfHash(hash)[0] === self;
+  /**
+   * Asks just enough replicas whether they have accepted the same ballot as this node's record of a serial key. If so, that record
+   * is the key's decided state. The listener is told once, with this `number`, and perhaps at once.
+   */
+  confirm(hash: number, key: Span, deadlineMs: number, listener: ConfirmationListener, number: number): void {
+    const { sets, replica } = this.#options;
+    const set = sets.ofHash(hash);
+    const isAlone = set.majority === 1 && set.nextMajority === 0;
+    this.#makeRoom(set, key.length, undefined);
+    const mayCount = isAlone ? set.coordinates : set.selfIndex !== -1 && this.#mayCompare(key.length);
+    const version = mayCount ? replica.vouchedVersion(hash, key.view, key.start, key.length) : undefined;
+    if (version === undefined || isAlone) listener.onConfirmation(number, version !== undefined);
+    else {
+      const comparison = this.#unsent.get(placeOf(set, undefined)) ?? this.#open(set, hash, deadlineMs, undefined);
+      comparison.listeners[comparison.add(hash, key, version, number)] = listener;
+    }
   }
 
-  #open({ target, deadlineMs, keyValue }: Request, set: ReplicaSet): Comparison {
+  #mayCompare(keyLength: number): boolean {
+    return VERSION_HEADER_BYTES + keyLength <= BODY_BYTES_MAX && capabilitiesOf(this.#options.sets.format).wholeBatches;
+  }
+
+  /** The first replica of a cache must see all reads, since it evicts. */
+  #mayAnswer(hash: number): boolean {
+    const { store, zones, self } = this.#options;
+    return this.#keys < KEYS_IN_FLIGHT_MAX && (!store.evicts || zones.nearestReplicasOfHash(hash)[0] === self);
+  }
+
+  /** Sends the unsent comparison for these replicas, unless it can take the key. */
+  #makeRoom(set: ReplicaSet, keyLength: number, target: ReplyTarget | undefined): void {
+    const comparison = this.#unsent.get(placeOf(set, target));
+    if (comparison === undefined) return;
+    const fits = comparison.body.end + VERSION_HEADER_BYTES + keyLength <= BODY_BYTES_MAX;
+    if (fits && comparison.target?.out === target?.out) return;
+    this.#unsent.delete(placeOf(set, target));
+    this.start(comparison);
+  }
+
+  #open(set: ReplicaSet, hash: number, deadlineMs: number, target: ReplyTarget | undefined): Comparison {
     const { sets, turn } = this.#options;
     const comparison = this.#pool.pop() ?? new Comparison();
     comparison.target = target;
     comparison.consistency = Consistency.quorum;
     comparison.deadlineMs = deadlineMs;
-    comparison.partition = partitionOfHash(keyValue.hash, sets.partitions);
-    this.#unsent.set(set.index, comparison);
+    comparison.partition = partitionOfHash(hash, sets.partitions);
+    this.#unsent.set(placeOf(set, target), comparison);
     turn.wake();
     return comparison;
   }
@@ -159,7 +204,7 @@ export class BatchReads extends QuorumReads<Comparison> {
   }
 
   protected override replicasToAsk(partition: number): Uint16Array {
-    return this.#options.zones.followersOf(partition);
+    return this.#options.reads.replicasToAsk(partition);
   }
 
   protected override query(comparison: Comparison, link: PeerLink): void {
@@ -200,13 +245,22 @@ export class BatchReads extends QuorumReads<Comparison> {
   }
 
   #end(comparison: Comparison, isAnswered: boolean): void {
+    const { target, count, targets, listeners, correlations } = comparison;
+    this.release(comparison);
+    if (target !== undefined) this.#answer(comparison, target, isAnswered);
+    else
+      for (let index = 0; index < count; index++)
+        listeners[index].onConfirmation(correlations[index], isAnswered && comparison.isAgreed(index));
+    comparison.count = targets.length = listeners.length = 0;
+    comparison.body.clear();
+    if (this.#pool.length < POOLED_COMPARISONS_MAX) this.#pool.push(comparison);
+  }
+
+  #answer(comparison: Comparison, target: ReplyTarget, isAnswered: boolean): void {
     const { store, reads, localReads } = this.#options;
-    const { body, count, hashes, targets, correlations, lsns, agreeing } = comparison;
-    const target = comparison.target as ReplyTarget;
-    const own = 1 << comparison.set.selfIndex;
+    const { body, count, hashes, targets, correlations, lsns } = comparison;
     const request = this.#request;
     const { keyValue } = request;
-    this.release(comparison);
     request.deadlineMs = comparison.deadlineMs;
     keyValue.bytes = body.bytes;
     keyValue.view = body.view;
@@ -218,15 +272,12 @@ export class BatchReads extends QuorumReads<Comparison> {
       keyValue.keyStart = item + VERSION_HEADER_BYTES;
       keyValue.keyLength = body.view.getUint16(item + 2, true);
       this.#filter[slotOf(target.session, hash)]--;
-      const isAgreed = isAnswered && comparison.isQuorum(agreeing[index] | own);
+      const isAgreed = isAnswered && comparison.isAgreed(index);
       const has = isAgreed && store.lookup(hash, body.view, keyValue.keyStart, keyValue.keyLength);
       if (isAgreed && this.#isUnchanged(has, lsns[index])) localReads.answerWithFound(request, has);
       else reads.read(request);
     }
     this.#keys -= count;
-    comparison.count = targets.length = 0;
-    body.clear();
-    if (this.#pool.length < POOLED_COMPARISONS_MAX) this.#pool.push(comparison);
   }
 
   /** Whether `store.found` is what was compared. A serial value expires only through a round. */
@@ -236,6 +287,11 @@ export class BatchReads extends QuorumReads<Comparison> {
     if (!has || found.lsn !== lsn) return !has && lsn === 0;
     return !found.serial || found.expiresAtMs === 0 || found.expiresAtMs > turn.wallMs;
   }
+}
+
+/** A replica set has one unsent comparison for a `getMany`, and one for confirmations. */
+function placeOf({ index }: ReplicaSet, target: ReplyTarget | undefined): number {
+  return 2 * index + (target === undefined ? 1 : 0);
 }
 
 function slotOf(session: object, hash: number): number {

@@ -90,11 +90,6 @@ export class ReportedVersion {
   length = 0;
 }
 
-/** The proposer of a serial key, which wants to know whether its own record is the key's decided state. */
-export interface ConfirmationListener {
-  onConfirmation(number: number, isConfirmed: boolean): void;
-}
-
 /** One quorum read of a plain key, with the newest version reported so far. Reused, so that reads do not allocate. */
 export class KeyRead extends QuorumRead {
   hash = 0;
@@ -122,9 +117,6 @@ export class KeyRead extends QuorumRead {
   localKind: number = RecordKind.value;
   /** A `contains` copies a long local value only after it has found that replicas disagree. */
   localValue: 'unwanted' | 'left-out' | 'wanted' = 'wanted';
-  /** Set if the read answers no client, and only confirms this node's record of a serial key. */
-  listener: ConfirmationListener | undefined = undefined;
-  confirmation = 0;
   readonly key: ScratchBuffer;
   readonly value: ScratchBuffer;
   /** This node's answer while the read waits for that version to be durable. Its value is in `#pinnedValue`. */

@@ -48,7 +48,7 @@ import type { Store } from '../storage/store.js';
 import { NO_OWN_VERSIONS, type OwnVersions } from './own-versions.js';
 
 /** What a replica holds of a key, in the terms of a `readVersion` request. The object is reused. */
-interface HeldVersion {
+export interface HeldVersion {
   /** 0 for a plain value, or one of the `HELD_` constants. */
   held: number;
   /** Its stamp, ballot or purge watermark. */
@@ -167,7 +167,7 @@ export class Replica {
 
   /**
    * This node's version of a key, if it counts towards the majority of a read at once: it is durable, and neither a write that may
-   * still be withdrawn, nor a collection, nor a serial state without a firm vote. Hot path.
+   * still be withdrawn, nor a serial state without a firm vote. Hot path.
    */
   vouchedVersion(hash: number, view: DataView, keyStart: number, keyLength: number): HeldVersion | undefined {
     const store = this.#store;
@@ -179,7 +179,7 @@ export class Replica {
     version.lsn = has ? lsn : 0;
     if (!has) version.held = HELD_NOTHING;
     else if (serial) {
-      if (!head.isVote || !isFirm(head) || lsn > store.syncedLsn || head.isCollection) return undefined;
+      if (!head.isVote || !isFirm(head) || lsn > store.syncedLsn) return undefined;
       version.held = HELD_SERIAL;
     } else if (!durable || this.ownVersions.isUnconfirmed(counter, node, hash)) return undefined;
     else version.held = kind === RecordKind.tombstone ? HELD_TOMBSTONE : 0;

@@ -1,10 +1,13 @@
-import { Namespace } from '@memdb/protocol';
+import { FRAME_HEADER_BYTES, Namespace } from '@memdb/protocol';
 import test from 'ava';
+import { pass, withClient } from '../client/support/client-stage.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 import { metricSum } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
+
+const SERIAL = { consistency: 'serial' } as const;
 
 test('reads of a collection or a serial string ask no acceptor for its state, also while a replica is dead', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
@@ -26,6 +29,30 @@ test('reads of a collection or a serial string ask no acceptor for its state, al
   }
 });
 
+test('the keys that one turn reads are confirmed in one request, and each for itself', (t) =>
+  withClient({}, async (db, cluster) => {
+    const keys = Array.from(
+      { length: 20 },
+      (_, at) => keyWithReplicas(cluster, ([first]) => first === 'n1', `k${at}:`).key,
+    );
+    const readAll = () => Promise.all(keys.map((key) => db.get(key, SERIAL)));
+    for (const value of ['first', 'old']) await Promise.all(keys.map((key) => db.set(key, value, SERIAL)));
+    await pass(cluster, 100);
+    const answers: number[][] = [];
+    const { batchReads } = cluster.node('n1').replication ?? t.fail();
+    const onReply = batchReads.onReply.bind(batchReads);
+    batchReads.onReply = (link, bytes, view, start, end) => {
+      // As from a replica that has accepted another ballot for the first key.
+      bytes[start + FRAME_HEADER_BYTES] = 0;
+      answers.push([...bytes.subarray(start + FRAME_HEADER_BYTES, end)]);
+      onReply(link, bytes, view, start, end);
+    };
+    const before = metricSum(cluster, 'serial_rounds_total');
+    t.deepEqual(await readAll(), Array(20).fill('old'));
+    t.deepEqual(answers, [[0, ...Array(19).fill(1)]]);
+    t.is(metricSum(cluster, 'serial_rounds_total') - before, 1, 'only that key asks the acceptors for their states');
+  }));
+
 test('a confirmation does not count for an undecided record that has replaced the confirmed one', (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { cluster, world } = stage;
@@ -35,7 +62,7 @@ test('a confirmation does not count for an undecided record that has replaced th
   for (const value of ['first', 'decided']) session.setSerial('n1', key, value);
   world.run(world.nowMs + 100);
   const { replication, store } = cluster.node('n1');
-  const { reads, serial } = replication ?? t.fail();
+  const { batchReads: reads, serial } = replication ?? t.fail();
   const state = store?.serial.read(Namespace.key, hash, view, 0, bytes.length) ?? t.fail();
   const rival = { counter: state.promised.counter + 10, node: 2, generation: 1 };
   const confirm = reads.confirm.bind(reads);

@@ -67,6 +67,24 @@ test('lookahead examines a bounded number of requests, and the next call continu
   );
 });
 
+test('the keys of a getMany, and of its comparison, are prefetched in parts, however the frame is cut', (t) => {
+  const names = Array.from({ length: PREFETCHED_REQUESTS_MAX + PREFETCHED_REQUESTS_MIN }, (_, at) => `key-${at}`);
+  const lengthOf = (name: string): string => `${String.fromCharCode(name.length)}\0`;
+  const bodies = [
+    [Opcode.getMany, `\x02\0\x44\0${names.map((name) => lengthOf(name) + name).join('')}`],
+    [Opcode.compareVersions, names.map((name) => `\0\0${lengthOf(name)}${'\0'.repeat(12)}${name}`).join('')],
+  ] as const;
+  for (const [opcode, body] of bodies)
+    for (let length = 4; length <= body.length; length++) {
+      const warmed = new Warmed();
+      const frame = written((out) => writeFrame(out, opcode, 0, 1, 0, 0, 0, Buffer.from(body.slice(0, length))));
+      const { bytes, view, start, end } = placed(Buffer.concat([frame, gets(4)]));
+      t.is(new Lookahead(() => warmed).prefetch(bytes, view, start, end), start + frame.length);
+      const hashes = warmed.calls.flatMap((call) => call.hashes);
+      t.deepEqual(hashes, names.slice(0, length === body.length ? undefined : hashes.length).map(hashOf));
+    }
+});
+
 test('lookahead prefetches nothing for few requests, a small store or a node without a cluster', (t) => {
   const warmed = new Warmed();
   const { bytes, view, start, end } = placed(gets(PREFETCHED_REQUESTS_MIN));

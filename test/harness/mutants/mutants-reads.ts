@@ -103,8 +103,16 @@ export const READ_MUTANTS: readonly Mutant[] = [
     why: 'A getMany returns the local versions, whatever the other replicas have answered.',
     workload: 'client',
     file: 'dist/src/keys/batch-reads.js',
-    find: 'isAnswered && comparison.isQuorum(agreeing[index] | own)',
-    replace: 'isAnswered',
+    find: 'isAgreed = isAnswered && comparison.isAgreed(index)',
+    replace: 'isAgreed = isAnswered',
+  },
+  {
+    name: 'confirmation-of-another-key',
+    why: 'The answer for the last key of a comparison confirms all its keys.',
+    test: 'test/serial/serial-reads.sim.test.ts',
+    file: 'dist/src/keys/batch-reads.js',
+    find: 'correlations[index], isAnswered && comparison.isAgreed(index)',
+    replace: 'correlations[index], isAnswered && comparison.isAgreed(count - 1)',
   },
   {
     name: 'batch-read-sees-a-later-write',
