@@ -131,8 +131,14 @@ function readPlain(bytes: Uint8Array, start: number, end: number, mayBeArray: bo
 
 /** Reads one whole RESP2 reply. Its strings share memory with `bytes`. Throws ProtocolError. Hot path. */
 export function decodeResp(bytes: Uint8Array): RespValue {
-  const plain = readPlain(bytes, 0, bytes.length, true);
-  if (plain !== undefined && plainEnd === bytes.length) return plain;
+  return decodeRespAt(bytes, 0, bytes.length);
+}
+
+/** The same for the reply in `bytes[start, end)`. */
+export function decodeRespAt(whole: Uint8Array, start: number, end: number): RespValue {
+  const plain = readPlain(whole, start, end, true);
+  if (plain !== undefined && plainEnd === end) return plain;
+  const bytes = whole.subarray(start, end);
   const parser = new RespParser();
   parser.push(bytes);
   const value = parser.next();

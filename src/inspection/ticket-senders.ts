@@ -1,4 +1,4 @@
-import type { LockEdit, LockSendersReport } from '@memdb/protocol';
+import { type LockEdit, type LockSendersReport, NameMap } from '@memdb/protocol';
 
 /** They take 3 MiB. */
 export const TICKETS_KEPT = 20_000;
@@ -6,8 +6,8 @@ export const TICKETS_KEPT = 20_000;
 /** The addresses from which this node has received the latest tickets of locks. A ticket itself has only a random id. */
 export class TicketSenders {
   /** By holder. When the newer half is full, the older one is forgotten. */
-  #newer: Map<string, string> = new Map();
-  #older: Map<string, string> = new Map();
+  #newer: NameMap<string> = new NameMap();
+  #older: NameMap<string> = new NameMap();
 
   note(edits: readonly LockEdit[], address: string): void {
     for (const { verb, ticket } of edits) this.onEdit(verb, ticket.holder, address);
@@ -18,7 +18,7 @@ export class TicketSenders {
     if (verb === 'leave') this.#newer.delete(holder);
     // An eviction comes from another program.
     else if (verb !== 'evict') this.#newer.set(holder, address);
-    if (this.#newer.size === TICKETS_KEPT / 2) [this.#older, this.#newer] = [this.#newer, new Map()];
+    if (this.#newer.size === TICKETS_KEPT / 2) [this.#older, this.#newer] = [this.#newer, new NameMap()];
   }
 
   report(holders: readonly string[]): LockSendersReport {

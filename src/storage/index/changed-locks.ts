@@ -1,7 +1,9 @@
-import { serialValueOffset } from '@memdb/protocol';
+import { NameMap, serialValueOffset } from '@memdb/protocol';
 import { beginsLikeLine } from '../../model/edit-line.js';
+import { latin1Of } from '../../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordEnd, recordKeyLength } from '../../model/record.js';
 import { expiryOfString, serialStateOffset } from '../../model/serial-record.js';
+import type { Segment } from '../log/segment.js';
 import { databaseOfRecord } from './key-census.js';
 
 const BYTES_MAX: number = 4 * 1024 * 1024;
@@ -16,14 +18,14 @@ export class ChangedLocks {
   onChange: () => void = () => {};
   /** How many changes were not noted, for lack of room. */
   missed = 0;
-  #keys: Set<string> = new Set();
+  #keys: NameMap<true> = new NameMap();
   #bytes = 0;
 
   /** Hot path. */
-  note(kind: number, view: DataView, offset: number): void {
+  note(kind: number, { bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): void {
     if (!looksLikeLock(kind, view, offset)) return;
-    const keyAt = view.byteOffset + offset + RECORD_HEADER_BYTES;
-    this.add(Buffer.from(view.buffer, keyAt, recordKeyLength(view, offset)).toString('latin1'));
+    const keyAt = offset + RECORD_HEADER_BYTES;
+    this.add(latin1Of(bytes, keyAt, keyAt + recordKeyLength(view, offset)));
   }
 
   /** `key` has one character for each byte. */
@@ -31,13 +33,16 @@ export class ChangedLocks {
     if (this.#keys.has(key)) return;
     this.#bytes += BYTES_PER_KEY + key.length;
     if (this.#bytes > BYTES_MAX) this.missed++;
-    else if (this.#keys.add(key).size === 1) this.onChange();
+    else {
+      this.#keys.set(key, true);
+      if (this.#keys.size === 1) this.onChange();
+    }
   }
 
   /** The keys, with one character for each byte. */
-  take(): ReadonlySet<string> {
-    const keys = this.#keys;
-    this.#keys = new Set();
+  take(): readonly string[] {
+    const keys = this.#keys.keys();
+    this.#keys = new NameMap();
     this.#bytes = 0;
     return keys;
   }

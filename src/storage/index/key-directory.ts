@@ -244,7 +244,7 @@ export class KeyDirectory {
       }
     }
     segment.markLive(offset, bytes);
-    this.changedLocks.note(kind, view, offset);
+    this.changedLocks.note(kind, segment, offset);
   }
 
   /**
@@ -537,7 +537,7 @@ export class KeyDirectory {
     this.#adjustKeyCounts(kind, view, offset, -1);
     this.applications.count(partition, view, offset, -1);
     this.forgettable.note(partition, kind, view, offset, -1);
-    this.changedLocks.note(kind, view, offset);
+    this.changedLocks.note(kind, segment, offset);
     const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) {
       // A flipped bit in the name of a page would free another one.
