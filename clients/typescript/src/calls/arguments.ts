@@ -10,7 +10,7 @@ import {
 import type { Key, Value, WatchOptions } from '../options.js';
 import { badArgument, keyLengthError, valueTooLarge } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
-import { byteLength, bytesOf, isBytes } from '../request/text.js';
+import { byteLength, bytesOf, isBytes, ownBytesOf } from '../request/text.js';
 
 /** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
 export function typeErrorOf(content: unknown): MemDbError | undefined {
@@ -59,6 +59,11 @@ export function checkedKeyBytes(name: Key): Uint8Array {
   return key;
 }
 
+/** Like `checkedKeyBytes`, but a copy, since a program may change its bytes once the call has returned. Hot path. */
+export function ownKeyBytes(name: Key): Uint8Array {
+  return checkedKeyBytes(checkedPrefixBytes(name));
+}
+
 /**
  * Throws MemDbError unless `signal` works like an AbortSignal; those of other libraries are accepted. It is checked
  * before the operation begins, because the caller could not catch a later TypeError.
@@ -80,8 +85,9 @@ export function encodeRequiredReplies(replies: 'quorum' | 'all' | number): numbe
 export function checkedPrefixBytes(prefix: Key): Uint8Array {
   const problem = typeErrorOf(prefix);
   if (problem !== undefined) throw problem;
-  if (byteLength(prefix) > KEY_BYTES_HARD_MAX) throw keyLengthError(byteLength(prefix));
-  return new Uint8Array(bytesOf(prefix));
+  const mayBeLong = 3 * prefix.length > KEY_BYTES_HARD_MAX;
+  if (mayBeLong && byteLength(prefix) > KEY_BYTES_HARD_MAX) throw keyLengthError(byteLength(prefix));
+  return ownBytesOf(prefix);
 }
 
 /** Returns the prefix of a listing or a watch. Throws MemDbError if it is invalid. */

@@ -265,11 +265,17 @@ export class Calls {
     return this.#startOperation(operation, opcode, form, key, value);
   }
 
-  async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
-    const operation = this.#operationFromOptions(options);
+  /** Hot path. */
+  prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
+    let operation: Operation;
+    try {
+      operation = this.#operationFromOptions(options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
     // After a cluster reset, the same number means another node.
     operation.prepared = request.target.kind === 'node' ? { ...request, era: request.era ?? this.era } : request;
-    return await this.#startOperation(operation, request.opcode, Form.prepared, '', '');
+    return this.#startOperation(operation, request.opcode, Form.prepared, '', '');
   }
 
   /**

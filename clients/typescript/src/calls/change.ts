@@ -100,9 +100,10 @@ export function checkedChange(change: Change): { readonly wire: KeyChange; reado
 export function wireChangeOperation(
   name: Key,
   change: KeyChange,
-  expiry: Pick<SerialRequest, 'ttlMs' | 'expiresAtMs'>,
+  { ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'ttlMs' | 'expiresAtMs'>,
 ): SerialOperation {
-  return serialKeyOperation(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
+  const request = { expected: undefined, value: encodeKeyChange(change), ttlMs, expiresAtMs };
+  return serialKeyOperation(Opcode.change, name, request, typeof name === 'string');
 }
 
 /** Returns a function that decodes the reply to a `db.change` request into a `ChangeResult`. */

@@ -36,7 +36,7 @@ import { badArgument } from '../request/failures.js';
 import type { PreparedRequest, RequestBody } from '../request/prepared-request.js';
 import { byteLength, isBytes } from '../request/text.js';
 import { AnsweredIds } from './answered-ids.js';
-import { checkedKeyBytes } from './arguments.js';
+import { checkedKeyBytes, ownKeyBytes } from './arguments.js';
 
 /** The result of `db.resolve`: whether a serial (Paxos) operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
@@ -69,7 +69,7 @@ export interface AttemptOption {
 /** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
 export const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
 
-/** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. A key is fixed if nobody changes its bytes. Throws MemDbError for a bad key. */
+/** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. `isFixed`: nobody changes the bytes of its key and values. Throws MemDbError for a bad key. */
 export function serialKeyOperation(
   opcode: Opcode,
   name: Key,
@@ -79,18 +79,17 @@ export function serialKeyOperation(
     ttlMs,
     expiresAtMs = 0,
   }: Pick<OutgoingSerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
-  isKeyFixed: boolean = typeof name === 'string',
+  isFixed: boolean = typeof name === 'string' && typeof expected !== 'object' && typeof value !== 'object',
 ): SerialOperation {
-  const key = checkedKeyBytes(name);
+  const key = typeof name === 'string' ? ownKeyBytes(name) : checkedKeyBytes(name);
   const namespace = Namespace.key;
   const isShort = fitsInto(WITH_ANSWERED_BYTES_MAX - key.length, expected, value);
   const isCas = opcode === Opcode.cas;
-  // A program may change its bytes once the call has returned, so only text is encoded as late as it is sent.
-  const isText = isKeyFixed && typeof expected !== 'object' && typeof value !== 'object';
+  // A program may change its bytes once the call has returned, so only fixed ones are encoded as late as they are sent.
   const encode: SerialOperation['encode'] = (id, isRepeated, range) => {
     const answered = isShort ? range : undefined;
     const request = { namespace, key, ttlMs, expiresAtMs, id, answered, isRepeated, expected, value };
-    return isText ? (out) => appendSerialRequest(out, request, isCas) : encodeSerialRequest(request, isCas);
+    return isFixed ? (out) => appendSerialRequest(out, request, isCas) : encodeSerialRequest(request, isCas);
   };
   return { opcode, namespace, key, encode };
 }

@@ -1,25 +1,18 @@
-import { COMMANDS_REPLY_FIXED_BYTES, decodeResp, type MemDbError, ProtocolError, STAMP_BYTES } from '@memdb/protocol';
 import { checkedContent, checkedPrefixBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { executeOperation, queryRequest, type Words } from '../calls/commands.js';
 import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
-import type { ReadBody } from '../request/prepared-request.js';
 import { runCall, type Store, withCall } from '../request/tracing.js';
-import { errorIn, type ReadReply } from './replies.js';
+import { type Answer, answerReader } from './answer.js';
+import type { ReadReply } from './replies.js';
 
 /** A Redis command without its key: the name, and the arguments that follow the key. */
 export type Command = readonly [name: string, ...words: Value[]];
 
 /** Sends a command that only reads. */
 type Query = <Result>(command: Command, read: ReadReply<Result>) => Promise<Result>;
-
-/**
- * An error reply travels as an answer, and is thrown only at the end. `SerialCall` needs `applied` of every answer: one
- * that wrote nothing does not count once a retry was sent.
- */
-type Answer<Result> = { readonly applied: boolean } & ({ readonly result: Result } | { readonly error: MemDbError });
 
 /** Calls `send` with the stored key to which commands go, and with the options that hold by then. */
 export type WithKey = <Result>(
@@ -109,18 +102,4 @@ export function checkCollectionOptions(options: CasOptions | undefined): void {
   if (options?.ttlMs !== undefined || options?.expiresAt !== undefined)
     throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
   checkOptions('a call on a collection', options);
-}
-
-/** `read` copies what it keeps, so the reply is read in place. */
-function answerReader<Result>(read: ReadReply<Result>): ReadBody<Answer<Result>> {
-  return (bytes, view, start, end) => {
-    const countAt = start + COMMANDS_REPLY_FIXED_BYTES;
-    const replyAt = countAt + 8;
-    if (replyAt > end || view.getUint32(countAt, true) !== 1 || view.getUint32(countAt + 4, true) !== end - replyAt)
-      throw new ProtocolError('bad-request', start, 'one command has not got one reply');
-    const applied = bytes[start + STAMP_BYTES] === 1;
-    const reply = decodeResp(bytes.subarray(replyAt, end));
-    const error = errorIn(reply);
-    return error === undefined ? { applied, result: read(reply) } : { applied, error };
-  };
 }

@@ -15,6 +15,10 @@ class RunningTimer implements Timer {
   readonly pausedMs: number;
   hasHadGrace = false;
   real!: Timer;
+  /** Its neighbours among the running timers. */
+  earlier: RunningTimer | undefined = undefined;
+  later: RunningTimer | undefined = undefined;
+  isRunning = true;
 
   constructor(dueAtMs: number, callback: () => void, pausedMs: number) {
     this.dueAtMs = dueAtMs;
@@ -29,7 +33,8 @@ class RunningTimer implements Timer {
  */
 export class RunningTime implements Clock, Timers {
   readonly #real: Pick<ClientPorts, 'clock' | 'timers'>;
-  readonly #running: Set<RunningTimer> = new Set();
+  /** The running timer that was started last. A `Set` would keep stopped ones, and their calls, until a full garbage collection. */
+  #last: RunningTimer | undefined = undefined;
   #pausedMs = 0;
   /** No running timer is due before this. */
   #firstDueAtMs: number = Number.POSITIVE_INFINITY;
@@ -74,14 +79,16 @@ export class RunningTime implements Clock, Timers {
 
   start(delayMs: number, callback: () => void): Timer {
     const timer = new RunningTimer(this.monotonicMs() + delayMs, callback, this.#pausedMs);
-    this.#running.add(timer);
+    timer.earlier = this.#last;
+    if (this.#last !== undefined) this.#last.later = timer;
+    this.#last = timer;
     this.#firstDueAtMs = Math.min(this.#firstDueAtMs, timer.dueAtMs);
     this.#arm(timer, delayMs);
     return timer;
   }
 
   stop(timer: Timer): void {
-    if (this.#running.delete(timer as RunningTimer)) this.#real.timers.stop((timer as RunningTimer).real);
+    if (this.#remove(timer as RunningTimer)) this.#real.timers.stop((timer as RunningTimer).real);
   }
 
   endOfTurn(callback: () => void): void {
@@ -100,12 +107,25 @@ export class RunningTime implements Clock, Timers {
       return;
     }
     if (this.#openPauseMs < LONG_PAUSE_MS) this.#openPauseMs = 0;
-    this.#running.delete(timer);
+    this.#remove(timer);
     timer.callback();
   }
 
   #findFirstDue(): void {
     this.#firstDueAtMs = Number.POSITIVE_INFINITY;
-    for (const { dueAtMs } of this.#running) this.#firstDueAtMs = Math.min(this.#firstDueAtMs, dueAtMs);
+    for (let timer = this.#last; timer !== undefined; timer = timer.earlier)
+      this.#firstDueAtMs = Math.min(this.#firstDueAtMs, timer.dueAtMs);
+  }
+
+  /** Returns whether it was running. */
+  #remove(timer: RunningTimer): boolean {
+    const { earlier, later, isRunning } = timer;
+    if (!isRunning) return false;
+    if (earlier !== undefined) earlier.later = later;
+    if (later === undefined) this.#last = earlier;
+    else later.earlier = earlier;
+    timer.earlier = timer.later = undefined;
+    timer.isRunning = false;
+    return true;
   }
 }

@@ -7,11 +7,11 @@ import {
   checkedKeyBytes,
   checkedKeys,
   checkedPairs,
+  ownKeyBytes,
   prefixOf,
 } from '../calls/arguments.js';
 import { type CallKind, checkOptions } from '../calls/call-options.js';
 import { type Change, type ChangeResult, changeReplyDecoder, checkedChange } from '../calls/change.js';
-import type { StepReply } from '../calls/commands.js';
 import { KeyWatch } from '../calls/key-watch.js';
 import { Scan } from '../calls/scan.js';
 import { hasTakenEffect } from '../calls/serial-operation.js';
@@ -69,6 +69,9 @@ import type { Transaction } from './transaction.js';
 import { TransactionRun } from './transaction.js';
 import { TransactionCall } from './transaction-call.js';
 
+const [readOptionalText, readOptionalBytes] = [optional(readText), optional(readBytes)];
+const ignore = (): void => {};
+
 /** The calls of a space or an atomic database. Each request is a few Redis commands on one stored key, and so is atomic. */
 export abstract class AtomicKeys implements Keyspace {
   readonly #root: RootKey;
@@ -87,17 +90,18 @@ export abstract class AtomicKeys implements Keyspace {
   protected abstract createWatchSource(): WatchSource;
 
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
-    return this.#read('get', key, optional(readText), options);
+    return this.#run(['get', checkedKey(key)], 'a read', readOptionalText, options);
   }
 
   getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#read('get', key, optional(readBytes), options);
+    return this.#run(['get', checkedKey(key)], 'a read', readOptionalBytes, options);
   }
 
   async getVersion(key: Key, options?: ReadOptions): Promise<Version> {
     const name = checkedKeyBytes(key);
     const commands = ['get', 'pexpiretime', 'memdb.versions'].map((command) => [command, name]);
-    const { replies, stamp } = await this.#step(commands, 'a read', options);
+    this.#checkOptions('a read', options);
+    const { replies, stamp } = await this.#root.query(commands, options);
     const bytes = optional(readBytes)(checkedReply(replies[0]));
     const expiresAtMs = readNumber(checkedReply(replies[1]));
     const version = { value: bytes && textOf(bytes), bytes, stamp: this.#stampOfKey(replies[2], stamp) };
@@ -113,11 +117,11 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   contains(key: Key, options?: ReadOptions): Promise<boolean> {
-    return this.#read('exists', key, readBoolean, options);
+    return this.#run(['exists', checkedKey(key)], 'a read', readBoolean, options);
   }
 
-  async set(key: Key, value: Value, options?: SetOptions): Promise<void> {
-    checkedReply((await this.#step([setCommand(key, value, options)], 'a set', options)).replies[0]);
+  set(key: Key, value: Value, options?: SetOptions): Promise<void> {
+    return this.#run(setCommand(key, value, options), 'a set', ignore, options);
   }
 
   async setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
@@ -130,8 +134,8 @@ export abstract class AtomicKeys implements Keyspace {
     return checkedResults(results, true);
   }
 
-  async delete(key: Key, options?: WriteOptions): Promise<void> {
-    checkedReply((await this.#step([['del', checkedKey(key)]], 'a deletion', options)).replies[0]);
+  delete(key: Key, options?: WriteOptions): Promise<void> {
+    return this.#run(['del', checkedKey(key)], 'a deletion', ignore, options);
   }
 
   async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
@@ -290,19 +294,16 @@ export abstract class AtomicKeys implements Keyspace {
     return new MemDbError('not-supported', `${isSpace ? 'A space' : `The atomic database ${home.store}`} ${reason}`);
   }
 
-  #step(commands: readonly Words[], call: CallKind, options: ReadOptions | undefined): Promise<StepReply> {
+  /** It may throw at once, which `nameCalls` turns into a rejection. */
+  #run<Result>(command: Words, call: CallKind, read: ReadReply<Result>, options?: ReadOptions): Promise<Result> {
     this.#checkOptions(call, options);
-    return call === 'a read' ? this.#root.query(commands, options) : this.#root.execute(commands, options);
+    return this.#root.run(command, call !== 'a read', read, options);
   }
 
   #checkOptions(call: CallKind, options: ReadOptions | undefined): void {
     if (options?.consistency === 'all')
       throw this.#refusal("decides each call at a majority, and cannot wait for 'all'. Leave consistency out.");
     checkOptions(call, options);
-  }
-
-  async #read<Result>(command: string, key: Key, read: ReadReply<Result>, options?: ReadOptions): Promise<Result> {
-    return read(checkedReply((await this.#step([[command, checkedKey(key)]], 'a read', options)).replies[0]));
   }
 
   async #getMany<Result>(
@@ -344,7 +345,7 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   #commandsOf(key: Key): CollectionCommands {
-    const name = Uint8Array.from(checkedKeyBytes(key));
+    const name = ownKeyBytes(key);
     return new CollectionCommands(this.#root.calls, typeof key === 'string' ? key : name, this.#root.homeOf(name));
   }
 }

@@ -31,8 +31,8 @@ export interface Encoded<Output> {
   readonly value: Output;
 }
 
-/** Runs the function of an update on a key's bytes. */
-export type UpdateWork<Result> = (bytes: Uint8Array | undefined) => Promise<Encoded<Result>>;
+/** Runs the function of an update on a key's bytes. It returns a promise only if the function or the schema does. */
+export type UpdateWork<Result> = (bytes: Uint8Array | undefined) => Encoded<Result> | Promise<Encoded<Result>>;
 
 /** Runs such work until its result is stored. */
 export interface Updates {
@@ -85,16 +85,17 @@ export class JsonCodec<Output, Input> {
   }
 
   /** What the function of an update makes of a key's bytes. Throws MemDbError at once if `change` is no function. */
-  updateBy(change: Updater<Output, Input>): (bytes: Uint8Array | undefined) => Promise<Encoded<Output>> {
+  updateBy(change: Updater<Output, Input>): UpdateWork<Output> {
     if (typeof change !== 'function')
       throw badArgument('update takes a function, such as (value) => ({ ...value, isPaid: true }).');
-    return async (bytes) => {
-      const opened = await this.open(bytes);
-      const next = await change(opened.value);
-      if (next === undefined)
-        throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
-      return opened.encode(next);
-    };
+    return (bytes) =>
+      after(this.open(bytes), (opened) =>
+        after(change(opened.value), (next) => {
+          if (next === undefined)
+            throw badArgument("update's function has returned nothing: return the next value, or throw to write none.");
+          return opened.encode(next);
+        }),
+      );
   }
 
   /** Whether `value`, which `decode` has made of these bytes, is no longer what is stored. */
@@ -111,12 +112,17 @@ export class JsonCodec<Output, Input> {
   }
 
   /** Begins an update of the value with these bytes. */
-  async open(bytes: Uint8Array | undefined): Promise<Opened<Output, Input>> {
+  open(bytes: Uint8Array | undefined): Opened<Output, Input> | Promise<Opened<Output, Input>> {
     const stored = bytes && parseExactly(bytes);
-    const value = stored && (await this.#readStored(stored.parsed));
-    const isLossless = stored === undefined || (this.#schema === undefined && JSON.stringify(value) === stored.text);
-    const merge = isLossless ? undefined : new JsonMerge(shapeOf(value), stored.text);
-    return { value, encode: (next) => run(this.#updated(next, merge)) };
+    return after(stored && this.#readStored(stored.parsed), (value): Opened<Output, Input> => {
+      const isLossless = stored === undefined || (this.#schema === undefined && JSON.stringify(value) === stored.text);
+      const merge = isLossless ? undefined : new JsonMerge(shapeOf(value), stored.text);
+      return {
+        value,
+        encode: (next) =>
+          this.#schema === undefined ? updatedWithoutSchema(next, merge) : run(this.#updated(next, merge)),
+      };
+    });
   }
 
   *#withDefaults(draft: JsonDraft): Steps<string> {
@@ -127,10 +133,6 @@ export class JsonCodec<Output, Input> {
   }
 
   *#updated(next: Input, merge: JsonMerge | undefined): Steps<Encoded<Output>> {
-    if (this.#schema === undefined) {
-      const whole = exactJson(next, false);
-      return { text: merge?.merge(shapeOf(next)) ?? whole, value: JSON.parse(whole) };
-    }
     const text = merge?.merge(shapeOf(next)) ?? exactJson(next, true);
     const supplied = merge?.supplied ?? [];
     const read = supplied.length === 0 ? undefined : yield* this.#tryRead(JSON.parse(text));
@@ -182,6 +184,23 @@ export class JsonCodec<Output, Input> {
 }
 
 const NOTHING_MERGED = { unchanged: [], supplied: [], changed: [], dropped: [], suspects: [] };
+
+function updatedWithoutSchema<Output>(next: unknown, merge: JsonMerge | undefined): Encoded<Output> {
+  const whole = exactJson(next, false);
+  return { text: merge?.merge(shapeOf(next)) ?? whole, value: JSON.parse(whole) };
+}
+
+/** Like `await`, but it goes on at once with what is no promise. Hot path. */
+function after<Value, Result>(
+  value: Value | Promise<Value>,
+  goOn: (value: Value) => Result | Promise<Result>,
+): Result | Promise<Result> {
+  return isThenable(value) ? Promise.resolve(value).then(goOn) : goOn(value);
+}
+
+export function isThenable<Value>(value: Value | Promise<Value>): value is Promise<Value> {
+  return typeof (value as Promise<Value> | undefined)?.then === 'function';
+}
 
 function* settled<Output>(validation: Validation<Output> | Promise<Validation<Output>>): Steps<Validation<Output>> {
   return 'then' in validation ? ((yield validation) as Validation<Output>) : validation;

@@ -1,3 +1,5 @@
+import { NameMap } from '@memdb/protocol';
+
 /** A call's place among the calls on its keys. */
 export interface KeyTurn {
   /** Resolves when the earlier calls that it must not overtake have ended their turns; undefined if there are none. */
@@ -19,12 +21,13 @@ interface OpenTurns {
  * turn only while one that cannot be sent at once, or takes several requests, is under way.
  */
 export class KeyTurns {
-  readonly #byKey: Map<string, OpenTurns> = new Map();
+  /** Most spaces never need it. */
+  #byKey: NameMap<OpenTurns> | undefined = undefined;
   #calls = 0;
 
   /** Counts a call that needs no turn, and returns true, if no turn is open. Hot path. */
   pass(): boolean {
-    if (this.#byKey.size !== 0) return false;
+    if (this.#byKey?.size) return false;
     this.#calls++;
     return true;
   }
@@ -36,6 +39,7 @@ export class KeyTurns {
       pass = resolve;
     });
     const awaited = new Set<Promise<void>>();
+    this.#byKey ??= new NameMap();
     for (const key of keys) {
       const open = this.#byKey.get(key) ?? { write: undefined, reads: new Set() };
       this.#byKey.set(key, open);
@@ -62,10 +66,10 @@ export class KeyTurns {
   }
 
   #leave(key: string, turn: Promise<void>): void {
-    const open = this.#byKey.get(key);
+    const open = this.#byKey?.get(key);
     if (open === undefined) return;
     if (open.write === turn) open.write = undefined;
     open.reads.delete(turn);
-    if (open.write === undefined && open.reads.size === 0) this.#byKey.delete(key);
+    if (open.write === undefined && open.reads.size === 0) this.#byKey?.delete(key);
   }
 }

@@ -10,7 +10,7 @@ import {
   Opcode,
   viewOf,
 } from '@memdb/protocol';
-import { checkedBytes, checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
+import { checkedBytes, checkedKey, checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import { type Change, type ChangeResult, wireChangeOperation } from '../calls/change.js';
@@ -246,7 +246,11 @@ export class PartitionedDatabase implements Database {
     );
   }
 
-  readonly #stored = (key: Key): Uint8Array => Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
+  /** Text stays text where it can, since that is encoded straight into the connection. Hot path. */
+  readonly #stored = (key: Key): Key =>
+    this.number === 0 && typeof key === 'string'
+      ? checkedKey(key)
+      : Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
 
   /** The reply has no value, since a key could not give a retry its former one. */
   readonly #replace: ReplaceValue = async (key, expected, next, options) => {

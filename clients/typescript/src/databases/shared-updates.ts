@@ -1,10 +1,10 @@
-import { byteText, type MemDbError, textBytes } from '@memdb/protocol';
-import { checkedKeyBytes } from '../calls/arguments.js';
+import { type MemDbError, NameMap, textBytes } from '@memdb/protocol';
+import { ownKeyBytes } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import type { CasOptions, Key, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { pause } from '../request/retry.js';
-import { bytesOf } from '../request/text.js';
+import { bytesOf, byteTextOf } from '../request/text.js';
 import { PART_OF_CALL } from './home.js';
 import type { Updates, UpdateWork } from './json-codec.js';
 import type { KeyCalls } from './key-calls.js';
@@ -62,7 +62,8 @@ const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
  */
 export class SharedUpdates implements Updates {
   readonly #context: Context;
-  readonly #lines: Map<string, Line> = new Map();
+  readonly #lines: NameMap<Line> = new NameMap();
+  #endOfTurn: Promise<void> | undefined = undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -70,7 +71,7 @@ export class SharedUpdates implements Updates {
 
   /** Throws MemDbError for a bad argument. */
   run<Result>(key: Key, work: UpdateWork<Result>, options: CasOptions | undefined): Promise<Result> {
-    const name = byteText(checkedKeyBytes(key));
+    const name = byteTextOf(key, ownKeyBytes(key));
     const update = new Update(this.#context.calls, this.#context.ports, work, options);
     this.#lineOf(name, typeof key === 'string' ? key : textBytes(name)).waiting.push(update);
     return update.result as Promise<Result>;
@@ -88,15 +89,21 @@ export class SharedUpdates implements Updates {
 
   async #serve(line: Line): Promise<void> {
     const { timers, random } = this.#context.ports;
-    for (;;) {
+    do {
       // The callers that were just answered may call again.
-      await new Promise<void>((resolve) => timers.endOfTurn(resolve));
+      this.#endOfTurn ??= new Promise((resolve) =>
+        timers.endOfTurn(() => {
+          this.#endOfTurn = undefined;
+          resolve();
+        }),
+      );
+      await this.#endOfTurn;
       const updates = takeRound(line);
       if (updates.length === 0) break;
       const hasConflict = await this.#runRound(line, updates);
       if (hasConflict) await pause(timers, pauseAfterConflicts(line.conflicts++, random), undefined);
       else line.conflicts = 0;
-    }
+    } while (line.waiting.length !== 0);
     this.#lines.delete(line.name);
   }
 
@@ -115,7 +122,8 @@ export class SharedUpdates implements Updates {
     const ended = steps.findIndex(({ update, run }) => update.isEnded && run.next !== undefined);
     const outdated = ended < 0 ? [] : steps.splice(ended);
     const hasConflict = await this.#write(line, stored, steps);
-    line.waiting = [...steps, ...outdated].map(({ update }) => update).concat(unrun, line.waiting);
+    const open = steps.concat(outdated).filter(({ update }) => !update.isEnded);
+    if (open.length + unrun.length !== 0) line.waiting = open.map(({ update }) => update).concat(unrun, line.waiting);
     return hasConflict;
   }
 
@@ -127,18 +135,20 @@ export class SharedUpdates implements Updates {
     const { clock } = this.#context.ports;
     const endMs = clock.monotonicMs() + ROUND_MS_MAX;
     const steps: Step[] = [];
-    let bytes = stored;
+    let text: string | undefined;
     let expiresAt: Date | undefined;
-    for (const [at, update] of updates.entries()) {
+    for (let at = 0; at < updates.length; at++) {
+      const update = updates[at] as Update;
       if (update.isEnded) continue;
       // No update may get a value that has expired. One that keeps the expiry leaves that question to the nodes' clocks.
       const mayHaveExpired =
         expiresAt !== undefined && (update.lifetime === undefined || expiresAt.getTime() <= (clock.wallMs?.() ?? 0));
       if (at !== 0 && (clock.monotonicMs() >= endMs || mayHaveExpired)) return { steps, unrun: updates.slice(at) };
-      const run = await this.#runOrLeave(line, update, bytes, bytes === stored);
+      const running = this.#runOrLeave(line, update, text === undefined ? stored : bytesOf(text), text === undefined);
+      const run = running instanceof Promise ? await running : running;
       if (run !== undefined) steps.push({ update, run });
       if (run?.next === undefined) continue;
-      bytes = bytesOf(run.next.text);
+      text = run.next.text;
       expiresAt = update.lifetime?.expiresAt;
     }
     return { steps, unrun: [] };
@@ -150,11 +160,12 @@ export class SharedUpdates implements Updates {
     update: Update,
     bytes: Uint8Array | undefined,
     isStored: boolean,
-  ): Promise<UpdateRun | undefined> {
+  ): UpdateRun | undefined | Promise<UpdateRun | undefined> {
     const { timers } = this.#context.ports;
     const { lateRun, isSlow } = update;
     update.lateRun = undefined;
-    const running = lateRun && areEqual(lateRun.given, bytes) ? Promise.resolve(lateRun) : update.run(bytes);
+    const running = lateRun && areEqual(lateRun.given, bytes) ? lateRun : update.run(bytes);
+    if (!(running instanceof Promise)) return unlessFinal(update, running, isStored);
     return new Promise((resolve) => {
       let hasLeft = false;
       const leave = (): void => {
@@ -164,8 +175,8 @@ export class SharedUpdates implements Updates {
       const timer = isSlow ? timers.start(TURN_MS_MAX, leave) : void timers.endOfTurn(leave);
       void running.then((run) => {
         if (timer !== undefined) timers.stop(timer);
-        if (isStored && run.next === undefined) update.finish(run);
-        if (!hasLeft || update.isEnded) return resolve(update.isEnded ? undefined : run);
+        const open = unlessFinal(update, run, isStored);
+        if (!hasLeft || open === undefined) return resolve(open);
         [update.lateRun, update.isSlow] = [run, true];
         this.#lineOf(line.name, line.key).waiting[isSlow ? 'unshift' : 'push'](update);
       });
@@ -215,6 +226,12 @@ export class SharedUpdates implements Updates {
     const limits = { timeoutMs: Math.ceil(most), [PART_OF_CALL]: true };
     return signal === undefined ? limits : Object.assign(limits, { signal });
   }
+}
+
+/** Ends an update that has failed on the stored value. Undefined if it has ended. */
+function unlessFinal(update: Update, run: UpdateRun, isStored: boolean): UpdateRun | undefined {
+  if (isStored && run.next === undefined) update.finish(run);
+  return update.isEnded ? undefined : run;
 }
 
 /** Slow functions have rounds of their own, in turn with the others, which so never wait for more than one such round. */

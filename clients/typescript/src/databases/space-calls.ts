@@ -1,3 +1,4 @@
+import { NameMap } from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
 import type { OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
@@ -28,7 +29,7 @@ interface InUse extends SharedWork {
 export class SpaceCalls {
   readonly #calls: Calls;
   readonly #ports: ClientPorts;
-  readonly #byName: Map<string, InUse> = new Map();
+  readonly #byName: NameMap<InUse> = new NameMap();
 
   constructor(calls: Calls, ports: ClientPorts) {
     this.#calls = calls;
@@ -52,7 +53,7 @@ export class SpaceCalls {
     return this.#calls.runLongCall(options, this.#wait.bind(this, space, isDrop, work)) as Promise<Result>;
   }
 
-  async #begin<Result>(
+  #begin<Result>(
     space: InUse,
     isDrop: boolean,
     options: OperationOptions | undefined,
@@ -60,13 +61,19 @@ export class SpaceCalls {
   ): Promise<Result> {
     space.running++;
     space.isDropping ||= isDrop;
-    try {
-      return await work(space, options);
-    } finally {
+    const end = (): void => {
       space.running--;
       if (isDrop) space.isDropping = false;
       this.#goOn(space);
+    };
+    let result: Promise<Result>;
+    try {
+      result = work(space, options);
+    } catch (error) {
+      result = Promise.reject(error);
     }
+    result.then(end, end);
+    return result;
   }
 
   #wait(space: InUse, isDrop: boolean, work: CallWork<unknown>, options: OperationOptions): Promise<unknown> {

@@ -1,5 +1,5 @@
-import { byteText, CollectionType, SpaceCommand } from '@memdb/protocol';
-import { checkedKeyBytes, checkedOptions } from '../calls/arguments.js';
+import { CollectionType, SpaceCommand } from '@memdb/protocol';
+import { checkedOptions, ownKeyBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import type { WatchSource } from '../calls/watch-source.js';
@@ -7,6 +7,7 @@ import { checkedExpireOptions, type ExpireOptions } from '../collections/collect
 import { arrayOf, checkedReply, readBoolean, readNumber } from '../collections/replies.js';
 import type { Key, OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import { byteTextOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
 import { AtomicKeys } from './atomic-keys.js';
 import type { ListNames } from './entries.js';
@@ -39,9 +40,9 @@ class SpaceHome implements Home {
   readonly #spaces: SpaceCalls;
 
   constructor(name: Key, calls: Calls, spaces: SpaceCalls) {
-    const key = checkedKeyBytes(calls.prefix.stored(name));
-    this.#key = typeof name === 'string' ? key : Uint8Array.from(key);
-    this.#name = byteText(key);
+    const stored = calls.prefix.stored(name);
+    this.#key = ownKeyBytes(stored);
+    this.#name = byteTextOf(stored, this.#key);
     this.#spaces = spaces;
     this.store = typeof name === 'string' ? name : Uint8Array.from(name);
   }

@@ -8,7 +8,7 @@ import type { CasOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { onAbort } from '../request/on-abort.js';
 import { runCallback } from '../request/tracing.js';
-import type { Encoded, UpdateWork } from './json-codec.js';
+import { type Encoded, isThenable, type UpdateWork } from './json-codec.js';
 import { unfinishedError } from './transaction-call.js';
 
 type Lifetime = Pick<CasOptions, 'ttlMs' | 'expiresAt'>;
@@ -56,23 +56,32 @@ export class Update {
     if (this.signal?.aborted === true) throw this.#unfinishedError();
     this.#work = work;
     this.result = new Promise((resolve, reject) => {
-      [this.#resolve, this.#reject] = [resolve, reject];
+      this.#resolve = resolve;
+      this.#reject = reject;
     });
     this.#deadline = new Alarm(ports.timers);
     this.#deadline.start(this.timeoutMs, this.#giveUp);
     this.#stopListening = onAbort(this.signal, this.#giveUp);
   }
 
-  /** Never rejects. */
-  async run(given: Uint8Array | undefined): Promise<UpdateRun> {
+  /** Returns a promise only if the work does. Never throws or rejects. */
+  run(given: Uint8Array | undefined): UpdateRun | Promise<UpdateRun> {
     this.#state = 'running';
     try {
-      return { given, next: await this.#scope.runInAsyncScope(() => runCallback(() => this.#work(given))) };
+      const next = this.#scope.runInAsyncScope(() => runCallback(() => this.#work(given)));
+      if (!isThenable(next)) return this.#ended({ given, next });
+      return Promise.resolve(next).then(
+        (late) => this.#ended({ given, next: late }),
+        (thrown) => this.#ended({ given, thrown }),
+      );
     } catch (thrown) {
-      return { given, thrown };
-    } finally {
-      this.#state = 'waiting';
+      return this.#ended({ given, thrown });
     }
+  }
+
+  #ended(run: UpdateRun): UpdateRun {
+    this.#state = 'waiting';
+    return run;
   }
 
   /**

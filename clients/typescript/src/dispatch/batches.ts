@@ -11,7 +11,7 @@ import {
   TTL_BYTES,
 } from '@memdb/protocol';
 import type { Link } from '../connection/link.js';
-import type { Key } from '../options.js';
+import type { Key, Value } from '../options.js';
 import { type Batch, BatchPart } from '../request/batch.js';
 import { keyLengthError } from '../request/failures.js';
 import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
@@ -81,7 +81,7 @@ export class Batches {
       const hash = this.#scratch.hash(routes.hashSeed);
       const place = operations.placeOf(operation, key, hash, batch.places[index]);
       batch.places[index] = place;
-      const bytes = ITEM_FIXED_BYTES + length + byteLength(batch.values[index] ?? '');
+      const bytes = ITEM_FIXED_BYTES + length + (batch.kind === 'set' ? byteLength(batch.values[index] as Value) : 0);
       const isUsual =
         !place.isInDoubt && !place.isSealed && place.passed === 'no' && place.queue?.lastInDoubt === undefined;
       const chosen = hasFrames && isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
@@ -92,8 +92,11 @@ export class Batches {
         this.#dispatch(this.#singleOut(operation, batch, index));
         continue;
       }
-      const group = groups.get(link) ?? { indexes: [], bytes: 0 };
-      groups.set(link, group);
+      let group = groups.get(link);
+      if (group === undefined) {
+        group = { indexes: [], bytes: 0 };
+        groups.set(link, group);
+      }
       if (group.bytes + bytes > BODY_BYTES_MAX || group.indexes.length === BATCH_ITEMS_MAX)
         this.#sendFrame(operation, batch, group, link);
       operations.order.depart(place, link, 0);
@@ -160,8 +163,8 @@ export class Batches {
     single.key = batch.keys[index] as Key;
     single.value = batch.values[index] ?? '';
     single.place = batch.places[index];
-    single.resolve = (value): void => batch.succeed(index, value);
-    single.reject = (error): void => batch.fail(index, error);
+    single.resolve = batch.succeed.bind(batch, index);
+    single.reject = batch.fail.bind(batch, index);
     return single;
   }
 

@@ -36,7 +36,8 @@ export function editLine(
   edits: readonly Edit[],
   limits: OperationOptions,
 ): Promise<LineVersion> {
-  const options = { [LANE]: 'locks', ...limits } as const;
+  // Spreading beside a symbol is slow.
+  const options: Options = Object.assign({ [LANE]: 'locks' } as const, limits);
   let reply: Promise<Reply>;
   if (edits.length === 0) reply = read(calls, key, options).then(decode);
   else if (calls.can.lineEdits) reply = change(calls, key, edits, options);

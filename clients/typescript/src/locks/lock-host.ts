@@ -1,4 +1,4 @@
-import { byteText, lockTag } from '@memdb/protocol';
+import { lockTag, type NameMap } from '@memdb/protocol';
 import type { ClientPorts } from '../ports.js';
 import { closedError } from '../request/failures.js';
 import { editLine, type LineVersion } from './edit-line.js';
@@ -15,7 +15,7 @@ export interface LockTable extends LineContext {
   readonly reports: WaiterReports;
   readonly lines: ReadonlyMap<string, Line>;
   /** The calls that use their locks without a line. */
-  readonly loners: Map<string, LockHost>;
+  readonly loners: NameMap<LockHost>;
   /** Opens a lock's line unless it is open. Undefined once the client is closed. */
   lineOf(host: LockHost): Line | undefined;
 }
@@ -43,13 +43,13 @@ export class LockHost implements Host {
   #request: Promise<LineVersion> | undefined = undefined;
   #granted: LineVersion | undefined = undefined;
 
-  constructor(table: LockTable, key: Uint8Array) {
+  constructor(table: LockTable, key: Uint8Array, name: string) {
     this.#table = table;
     this.ports = table.ports;
     this.reports = table.reports;
     this.tag = lockTag(key);
     this.key = key;
-    this.name = byteText(key);
+    this.name = name;
   }
 
   get view(): LineView {

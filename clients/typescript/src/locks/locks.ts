@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { LOCK_LEASE_MS_MIN } from '@memdb/protocol';
+import { LOCK_LEASE_MS_MIN, NameMap } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
@@ -9,6 +9,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { CasOptions, Key, LockOptions, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
+import { byteTextOf } from '../request/text.js';
 import { JoinGate } from './join-gate.js';
 import { Line } from './line.js';
 import type { Sighting } from './line-view.js';
@@ -33,7 +34,7 @@ export class Locks implements LockTable {
   readonly reports: WaiterReports;
   readonly gate: JoinGate;
   readonly lines: Map<string, Line> = new Map();
-  readonly loners: Map<string, LockHost> = new Map();
+  readonly loners: NameMap<LockHost> = new NameMap();
   readonly #alarm: Alarm;
   #dueMs = 0;
   /** The holders last seen of locks that have no line, the oldest first. So repeated tries outwait a dead one. */
@@ -95,7 +96,7 @@ export class Locks implements LockTable {
       const host = this.#hostOf(name);
       const waiter = new Waiter(host, { leaseMs, timeoutMs, retriesMs, signal, value, queues }, resolve, reject);
       onWaiter?.(waiter);
-      const isInUse = this.lines.has(host.name) || this.loners.has(host.name);
+      const isInUse = (this.lines.size !== 0 && this.lines.has(host.name)) || this.loners.has(host.name);
       if (isInUse || (queues && !this.gate.take())) host.add(waiter);
       else {
         host.enterAlone(waiter);
@@ -113,8 +114,9 @@ export class Locks implements LockTable {
   }
 
   #hostOf(name: Key): LockHost {
-    const key = checkedKeyBytes(this.calls.prefix.stored(name));
-    return new LockHost(this, typeof name === 'string' ? key : Buffer.from(key));
+    const stored = this.calls.prefix.stored(name);
+    const key = checkedKeyBytes(stored);
+    return new LockHost(this, typeof name === 'string' ? key : Buffer.from(key), byteTextOf(stored, key));
   }
 
   lineOf({ key, name }: LockHost): Line | undefined {

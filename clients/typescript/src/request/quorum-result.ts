@@ -91,15 +91,21 @@ function responseOf(response: QuorumGetResponse, newest: Version): ReplicaRespon
   }
 }
 
+/** Decoding so many bytes costs less than making an object with a getter. */
+const DECODED_AT_ONCE_BYTES_MAX = 512;
+
 function versionOf(bytes: Uint8Array | undefined, stamp: Stamp, expiresAtMs: number): Version {
-  const version = {
-    // Decoded on demand, because a long value may be binary and gateways only pass on the bytes.
-    get value(): string | undefined {
-      return contentOf(bytes).value;
-    },
-    bytes,
-    stamp,
-  };
+  const isShort = bytes === undefined || bytes.length <= DECODED_AT_ONCE_BYTES_MAX;
+  const version = isShort
+    ? { value: bytes && textOf(bytes), bytes, stamp }
+    : {
+        // Decoded on demand, because a long value may be binary and gateways only pass on the bytes.
+        get value(): string | undefined {
+          return contentOf(bytes).value;
+        },
+        bytes,
+        stamp,
+      };
   return expiresAtMs === 0 ? version : Object.assign(version, { expiresAt: new Date(expiresAtMs) });
 }
 

@@ -1,5 +1,6 @@
 import { Buffer, isAscii } from 'node:buffer';
 import { isUint8Array } from 'node:util/types';
+import { byteText } from '@memdb/protocol';
 
 /** Node's native decoders, which read in place and accept any Uint8Array as `this`. */
 interface NativeText {
@@ -34,6 +35,25 @@ export function byteLength(content: string | Uint8Array): number {
 /** Under jsdom a `Buffer` is no instance of the global `Uint8Array`. Hot path. */
 export function isBytes(given: unknown): given is Uint8Array {
   return given instanceof Uint8Array || isUint8Array(given);
+}
+
+/** V8 keeps an array up to this length in its heap, where it costs a tenth of a `Buffer`, unless its `buffer` is used. */
+const HEAP_BYTES_MAX = 64;
+
+/** The bytes of a name, in memory that nothing else uses. Hot path. */
+export function ownBytesOf(name: string | Uint8Array): Uint8Array {
+  if (typeof name === 'string' && name.length <= HEAP_BYTES_MAX) {
+    const bytes = new Uint8Array(name.length);
+    let codes = 0;
+    for (let at = 0; at < name.length; at++) codes |= bytes[at] = name.charCodeAt(at);
+    if (codes < 128) return bytes;
+  }
+  return new Uint8Array(bytesOf(name));
+}
+
+/** The `byteText` of a name whose bytes are known. ASCII is that already. Hot path. */
+export function byteTextOf(name: string | Uint8Array, bytes: Uint8Array): string {
+  return typeof name === 'string' && name.length === bytes.length ? name : byteText(bytes);
 }
 
 export function bytesOf(text: string | Uint8Array): Uint8Array {
