@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
 import type { WireApplication } from '@memdb/protocol';
-import { createApp } from './api/app.js';
+import { createAnswer } from './api/app.js';
 import { Sessions } from './auth/sessions.js';
 import { Tokens, tokenSourcesOf } from './auth/tokens.js';
 import { newestApplications } from './cluster/applications.js';
@@ -104,11 +104,11 @@ export async function startManager(options: ManagerOptions, world: World = realW
   };
   const feed = new LiveFeed(context);
   const dataContext = dataContextOf(context);
-  const app = createApp(context, dataContext, StaticFiles.dashboard());
+  const answer = createAnswer(context, dataContext, StaticFiles.dashboard());
   registerGauges(options, watcher, feed);
   const listener = new HttpListener({
     tls: options.tls,
-    answer: (request, environment) => app.fetch(request, environment),
+    answer,
     onUpgrade: (request, socket, head) => feed.onUpgrade(request, socket, head),
     onUnexpectedError: reportUnexpected,
   });

@@ -11,8 +11,9 @@ import { ApiError } from '../requests/problem.js';
 import { respondWithProblem } from './answer-problem.js';
 import { parseJsonBody } from './data/bodies.js';
 import { addDataRoutes, addGrpcWebRoutes } from './data/data-app.js';
+import { answerPlainGet } from './data/plain-get.js';
 import { rejectConditionalHeaders } from './data/versions.js';
-import type { Api } from './environment.js';
+import type { Api, ApiEnvironment } from './environment.js';
 import { authenticate, checkUnambiguous, limitBody } from './guards.js';
 import { mayUseRoute } from './route-access.js';
 import { newApi } from './route-parts.js';
@@ -32,13 +33,32 @@ import { registerReconfigurations } from './routes/reconfigurations.js';
 
 const ADMIN_API_PREFIX = '/api/v1';
 
+/** Returns the function that answers and counts the HTTP/1.1 requests of the manager. */
+export function createAnswer(
+  context: ManagerContext,
+  data: DataContext,
+  files: StaticFiles,
+): (request: Request, environment: ApiEnvironment['Bindings']) => Promise<Response> {
+  const app = createApp(context, data, files);
+  const classes = new Map<number, { value: number }>();
+  for (const status of [2, 3, 4, 5]) {
+    const labels = { status: `${status}xx` };
+    classes.set(status, context.options.telemetry.counter('manager_requests_total', 'HTTP requests answered.', labels));
+  }
+  return async (request, environment) => {
+    const response = await (answerPlainGet(request, environment, data) ?? app.fetch(request, environment));
+    const counter = classes.get(Math.floor(response.status / 100));
+    if (counter !== undefined) counter.value++;
+    return response;
+  };
+}
+
 /** Builds the app with all HTTP/1.1 routes of the manager. */
 export function createApp(context: ManagerContext, data: DataContext, files: StaticFiles): Api {
   const { options } = context;
   const app = newApi();
   app.onError((error, request) => respondWithProblem(request, error));
   app.notFound((request) => respondWithProblem(request, noRouteError(request.req, app, files)));
-  countRequests(app, context);
   const origin = [...options.corsOrigins];
   // The data routes come before the security headers, since they serve no pages and set their own headers.
   const exposeHeaders = ['ETag', 'Location', 'Retry-After', ...connectCors.exposedHeaders];
@@ -111,19 +131,6 @@ function createApi(context: ManagerContext): Api {
   registerCompaction(api, context);
   registerReconfigurations(api, context);
   return api;
-}
-
-function countRequests(app: Api, { options }: ManagerContext): void {
-  const classes = new Map<number, { value: number }>();
-  for (const status of [2, 3, 4, 5]) {
-    const labels = { status: `${status}xx` };
-    classes.set(status, options.telemetry.counter('manager_requests_total', 'HTTP requests answered.', labels));
-  }
-  app.use('*', async (request, next) => {
-    await next();
-    const counter = classes.get(Math.floor(request.res.status / 100));
-    if (counter !== undefined) counter.value++;
-  });
 }
 
 const SECURITY_HEADERS: readonly (readonly [string, string])[] = [

@@ -7,6 +7,9 @@ import type { Actor } from '../events/audit-log.js';
 import { ApiError, badRequest, throwTruncatedBody } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
+/** Who may use the data routes. */
+export const DATA_ROLES: readonly TokenRole[] = ['client', 'admin'];
+
 /** Checks the bearer token and that the manager is not stopping, and records the sender for the audit log. */
 export async function authenticate(
   request: Context<ApiEnvironment>,
@@ -24,7 +27,7 @@ export function actorOf({ env }: Context<ApiEnvironment>, { name }: Pick<Princip
 }
 
 /** Matches a `.` or `..` path segment, also percent-encoded. URL parsers remove those, which would alter a key. */
-const DOT_SEGMENT = /\/(?:\.|%2e){1,2}(?:\/|$)/i;
+export const DOT_SEGMENT: RegExp = /\/(?:\.|%2e){1,2}(?:\/|$)/i;
 const BINARY_KEY_ADVICE = 'Keys that are no text go into the path with encoding=base64url.';
 
 /** Throws ApiError for a request that would be silently misread, such as one with `..` or a repeated option. */
@@ -51,7 +54,7 @@ export function checkUnambiguous({ req, env }: Context<ApiEnvironment>): void {
   if (req.method === 'PUT' || req.method === 'POST') checkUnencodedFullBody(req.raw.headers);
 }
 
-function isDecodable(text: string): boolean {
+export function isDecodable(text: string): boolean {
   try {
     decodeURIComponent(text);
     return true;

@@ -104,8 +104,10 @@ export class Tokens {
   /** Returns whom a bearer token stands for; undefined if the token is missing, forged, damaged or expired. */
   verify(token: string | undefined, nowMs: number): Principal | undefined {
     if (token === undefined) return undefined;
-    const principal = this.#known.get(token) ?? this.#verifySignature(token);
+    const known = this.#known.get(token);
+    const principal = known ?? this.#verifySignature(token);
     if (principal === undefined || (principal.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) return undefined;
+    if (known !== undefined) return known;
     if (this.#known.size >= VERIFIED_TOKEN_CACHE_MAX) this.#known.clear();
     this.#known.set(token, principal);
     return principal;

@@ -3,7 +3,7 @@ import type { MiddlewareHandler } from 'hono';
 import type { DataContext } from '../../data/data-context.js';
 import { createCalls } from '../../grpc/calls.js';
 import type { Api, ApiEnvironment } from '../environment.js';
-import { authenticate, checkUnambiguous } from '../guards.js';
+import { authenticate, checkUnambiguous, DATA_ROLES } from '../guards.js';
 import { newApi } from '../route-parts.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
@@ -45,7 +45,7 @@ export function addDataRoutes(
   ] as const) {
     const guard: MiddlewareHandler<ApiEnvironment> = async (request, next) => {
       request.set('kind', kind);
-      await authenticate(request, context, ['client', 'admin']);
+      await authenticate(request, context, DATA_ROLES);
       checkUnambiguous(request);
       if (request.req.method === 'POST' || request.req.path === '/delete')
         rejectConditionalHeaders(request.req.raw.headers);

@@ -10,7 +10,7 @@ import { emptyResponse, failures, rawBody, rawResponse, route, validate } from '
 import { limitValue } from './bodies.js';
 import { parseExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
 import { callerOf } from './keys-caller.js';
-import { deleteKey, noContent, respondWithValue } from './values.js';
+import { deleteKey, noContent, respondWithValue, valueRequestOf } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
 /** The route of one key. Its pattern matches any character, since a key may contain slashes and line breaks. */
@@ -56,7 +56,7 @@ export function registerKv(api: Api, context: DataContext): void {
 
   api.on('GET', paths, (request) => {
     const { key, caller, consistency = 'quorum' } = parseKeyAndQuery(readQuery, request);
-    return respondWithValue(request, context, key, { consistency }, caller);
+    return respondWithValue(valueRequestOf(request), context, caller, key, { consistency });
   });
 
   api.put(path, limitValue(context), async (request) => {

@@ -7,7 +7,7 @@ import type { Api } from '../environment.js';
 import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { createSchema, namedKeySchema, pairSchema, parseExpiry } from './data-schemas.js';
-import { deleteKey, noContent, respondWithValue } from './values.js';
+import { deleteKey, noContent, respondWithValue, valueRequestOf } from './values.js';
 
 /** Headers for a 201 response without a body. Unlike a 204, it needs an explicit length of 0. */
 const EMPTY_BODY_HEADERS = { 'Content-Length': '0' };
@@ -60,7 +60,8 @@ export function registerShorthandRoutes(api: Api, context: DataContext): void {
   });
 
   api.openapi(getRoute, async (request) => {
-    return (await respondWithValue(request, context, requireKey(request.req.valid('query').key), {})) as never;
+    const [caller, key] = [{ principal: request.get('principal') }, requireKey(request.req.valid('query').key)];
+    return (await respondWithValue(valueRequestOf(request), context, caller, key, {})) as never;
   });
 
   for (const [method, operationId] of [

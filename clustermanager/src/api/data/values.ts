@@ -1,6 +1,7 @@
 import type { ReadOptions, Version } from '@memdb/client';
 import type { DataContext } from '../../data/data-context.js';
 import { getDataKeys, type KeysCaller } from '../../data/data-keys.js';
+import type { Exchange } from '../../platform/exchange.js';
 import { ApiError } from '../../requests/problem.js';
 import type { DataRequest } from '../environment.js';
 import { conditionFailed, etagListMatches, etagOf } from './versions.js';
@@ -8,23 +9,33 @@ import { conditionFailed, etagListMatches, etagOf } from './versions.js';
 /** Headers for responses with stored data: they forbid caching and content-type sniffing. */
 export const NO_STORE_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
+interface ValueRequest {
+  readonly headers: Headers;
+  readonly exchange: Exchange | undefined;
+}
+
+export function valueRequestOf({ req, env }: DataRequest): ValueRequest {
+  return { headers: req.raw.headers, exchange: env?.outgoing };
+}
+
 /** Responds with the raw value of a key. */
 export async function respondWithValue(
-  request: DataRequest,
+  request: ValueRequest,
   context: DataContext,
+  caller: KeysCaller,
   key: Uint8Array | string,
   options: ReadOptions,
-  caller: KeysCaller = { principal: request.get('principal') },
 ): Promise<Response> {
   const { bytes, stamp, expiresAt }: Version = await (await getDataKeys(context, caller)).getVersion(key, options);
   if (bytes === undefined) throw noSuchKey();
-  const ifMatch = request.req.header('If-Match');
+  const ifMatch = request.headers.get('If-Match') ?? undefined;
   const etag = etagOf(stamp);
   if (ifMatch !== undefined && !etagListMatches(ifMatch, etag)) throw conditionFailed();
   const headers: Record<string, string> = Object.assign({ ETag: etag }, NO_STORE_HEADERS);
   if (expiresAt !== undefined) headers.Expires = expiresAt.toUTCString();
-  if (etagListMatches(request.req.header('If-None-Match'), etag)) return new Response(null, { status: 304, headers });
-  context.budget.reserveIfLarge(request.env?.outgoing, bytes.length);
+  if (etagListMatches(request.headers.get('If-None-Match') ?? undefined, etag))
+    return new Response(null, { status: 304, headers });
+  context.budget.reserveIfLarge(request.exchange, bytes.length);
   headers['Content-Type'] = 'application/octet-stream';
   headers['Content-Length'] = `${bytes.length}`;
   return new Response(bytes as Uint8Array<ArrayBuffer>, { headers });
