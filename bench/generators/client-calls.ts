@@ -53,7 +53,12 @@ function ofPair(load: PairedLoad): CallsOf {
     assert.ok(structures, 'this library has only values');
     const count = load.keys ?? keys.length;
     return {
-      store: async (key) => key < count && structures.run(load.store ?? load, keys[key]),
+      async store(key) {
+        if (key >= count) return;
+        if (load.store !== undefined) await structures.run(load.store, keys[key]);
+        // The first read of a new serial key takes a round, and one caller would hardly get past those.
+        await structures.run(load, keys[key]);
+      },
       call: (key) => structures.run(load, keys[key % count]),
     };
   };

@@ -21,8 +21,11 @@ type Shape = Pick<CallsSetup, 'call'> &
     readonly isJava?: true;
   };
 
-/** By its name: a load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. The peer of gRPC is etcd. */
-const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, title?: string]>> = {
+/** A load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. The peer of gRPC is etcd. */
+type Load = readonly [shape: Shape, least?: number, title?: string];
+
+/** Each of these is also a load of one caller, whose name begins with `lone-`. */
+const CALLS: Readonly<Record<string, Load>> = {
   set: [{ call: 'set' }, 2],
   'web-set': [{ call: 'set', isApart: true }, 2, 'set, each from its own callback'],
   cas: [{ call: 'cas' }, 1.6],
@@ -62,19 +65,11 @@ const LOADS: Readonly<Record<string, readonly [shape: Shape, least?: number, tit
   'java-get': [{ call: 'get', isJava: true }],
   'java-cas': [{ call: 'cas', isJava: true }],
   'java-lock': [{ call: 'lock', isJava: true }],
+};
+const LOADS: Readonly<Record<string, Load>> = {
+  ...CALLS,
+  ...Object.fromEntries(Object.entries(CALLS).map(([name, [shape]]) => [`lone-${name}`, [{ ...shape, callers: 1 }]])),
   mixed: [{ call: 'mixed' }],
-  'lone-set': [{ call: 'set', callers: 1 }],
-  'lone-get': [{ call: 'get', callers: 1 }],
-  'lone-lock': [{ call: 'lock', callers: 1 }],
-  'lone-hash': [{ call: 'hash', callers: 1 }],
-  'lone-hash-get': [{ call: 'hash-get', callers: 1 }],
-  'lone-atomic-get': [{ call: 'atomic-get', callers: 1 }],
-  'lone-get-many': [{ call: 'get-many', callers: 1 }],
-  'lone-delete-many': [{ call: 'delete-many', callers: 1 }],
-  'lone-json-update': [{ call: 'json-update', callers: 1 }],
-  'lone-grpc-set': [{ call: 'set', callers: 1, front: 'grpc' }],
-  'lone-java-set': [{ call: 'set', callers: 1, isJava: true }],
-  'lone-http-get': [{ call: 'get', callers: 1, front: 'http' }],
   'clients-set': [{ call: 'set', clients: 64 }],
   'clients-get': [{ call: 'get', clients: 64 }],
   'clients-cas': [{ call: 'cas', clients: 64 }],
