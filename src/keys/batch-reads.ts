@@ -207,6 +207,10 @@ export class BatchReads extends QuorumReads<Comparison> {
     return this.#options.reads.replicasToAsk(partition);
   }
 
+  protected override onHedged(): void {
+    this.#options.reads.onHedged();
+  }
+
   protected override query(comparison: Comparison, link: PeerLink): void {
     const { body, id } = comparison;
     const at = link.begin(Opcode.compareVersions, 0, id, this.remainingMs(comparison), body.end);

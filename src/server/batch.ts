@@ -32,7 +32,6 @@ export const BATCH_RESULTS_BYTES_MAX: number = 64 * 1024 * 1024;
 const ITEM_KIND = { value: 0, absent: 1, error: 2 } as const;
 
 const [KEY_ITEM_HEADER_BYTES, SET_ITEM_HEADER_BYTES] = [2, 8];
-const USUAL_VALUE_REPLY_BYTES = 128;
 /** Of an item of the reply. */
 const ITEM_HEADER_BYTES = 4;
 
@@ -75,9 +74,6 @@ export class Batch implements ReplyTarget {
     this.#correlation = correlation;
     this.#frames = new Array(count).fill(-1);
     this.#unansweredItemCount = count;
-    // Growing step by step would allocate several buffers, where a large one is borrowed.
-    this.out.reserve(count * (opcode === Opcode.getMany ? USUAL_VALUE_REPLY_BYTES : FRAME_HEADER_BYTES + STAMP_BYTES));
-    this.out.clear();
   }
 
   /**
