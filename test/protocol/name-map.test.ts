@@ -2,10 +2,10 @@ import { NameMap } from '@memdb/protocol';
 import test from 'ava';
 import * as fc from 'fast-check';
 
-test('a name map holds what a Map holds, while it grows and its buckets collide', (t) => {
+test('a name map holds what a Map holds, while it grows and its buckets collide', async (t) => {
   const step = fc.tuple(fc.nat(300), fc.option(fc.nat(), { nil: undefined, freq: 3 }));
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 1000, size: 'max' }), (steps) => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 1000, size: 'max' }), async (steps) => {
       const [names, model] = [new NameMap<number>(), new Map<string, number>()];
       for (const [number, value] of steps) {
         const name = number === 0 ? '' : `\xff${number}`;
