@@ -24,6 +24,8 @@ test('malformed arguments are refused in every kind of database, and change noth
       await refuses(/by prefix/, () => db.keys(slip({ key: 'k' })));
       await refuses(/options are an object/, () => db.set('k', 'new', slip(new Date(5))));
       await refuses(/options are an object/, () => db.sortedSet('z').range(0, 1, slip(true)));
+      await refuses(/not "5000"/, () => client.lock('l', { leaseMs: slip('5000') }));
+      await refuses(/not "1"/, () => db.sortedSet('z').range(0, slip('1')));
       await refuses(/not undefined/, () => db.hash('h').setMany(slip([['a'], ['b']])));
       t.deepEqual(await all(db.keys({ prefix: 'n' })), []);
       t.true((await db.compareAndSet('k', slip({ key: 'k', expected: 'old', next: 'new' }))).applied);

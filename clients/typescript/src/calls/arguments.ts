@@ -8,7 +8,7 @@ import {
   VALUE_BYTES_HARD_MAX,
 } from '@memdb/protocol';
 import type { Key, Value, WatchOptions } from '../options.js';
-import { badArgument, keyLengthError, valueTooLarge } from '../request/failures.js';
+import { badArgument, keyLengthError, shownArgument, valueTooLarge } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import { byteLength, bytesOf, isBytes, ownBytesOf } from '../request/text.js';
 
@@ -138,6 +138,7 @@ function hasNamedFields(given: unknown): boolean {
 /** Returns the options, to be taken apart or copied. Throws MemDbError if they are something else, such as a number. */
 export function checkedOptions<Options extends object>(options: Options): Options {
   if (hasNamedFields(options)) return options;
-  const shown = typeof options === 'string' ? JSON.stringify(options) : String(options);
-  throw badArgument(`options are an object, such as { ttlMs: 60_000 }, not ${shown}.`);
+  throw badArgument(
+    `options are an object, such as { timeoutMs: 5000 } or a write's { ttlMs: 60_000 }, not ${shownArgument(options)}.`,
+  );
 }

@@ -14,7 +14,7 @@ import { IN_FLIGHT_MAX } from '../connection/pending-replies.js';
 import { parseToken } from '../connection/session.js';
 import type { ClientOptions, ConnectOptions, ConsistencyLevel, CounterOptions, Settings } from '../options.js';
 import type { Address } from '../ports.js';
-import { badArgument } from '../request/failures.js';
+import { badArgument, shownArgument } from '../request/failures.js';
 import { checkOptions } from './call-options.js';
 
 const URL_SYNTAX = 'memdb://KEYID:SECRET@host:port';
@@ -185,7 +185,7 @@ export function integerOptionInRange(
 ): number {
   if (value === undefined) return otherwise;
   if (!Number.isInteger(value) || value < least || value > most) {
-    throw badArgument(`${name} must be a whole number from ${least} to ${most}, not ${value}.`);
+    throw badArgument(`${name} must be a whole number from ${least} to ${most}, not ${shownArgument(value)}.`);
   }
   return value;
 }

@@ -1,6 +1,6 @@
 import { isIterableObject } from '../calls/arguments.js';
 import type { Value } from '../options.js';
-import { badArgument } from '../request/failures.js';
+import { badArgument, shownArgument } from '../request/failures.js';
 import { isBytes } from '../request/text.js';
 
 // Turns the arguments of a call into the words of a Redis command. Each function throws MemDbError for a bad one.
@@ -14,12 +14,12 @@ export function valueWords(values: Values): Value[] {
 
 export function indexWord(name: string, index: number): string {
   if (Number.isSafeInteger(index)) return `${index}`;
-  throw badArgument(`${name} must be a whole number, not ${String(index)}; -1 is the last element.`);
+  throw badArgument(`${name} must be a whole number, not ${shownArgument(index)}; -1 is the last element.`);
 }
 
 export function countWord(name: string, count: number): string {
   if (Number.isSafeInteger(count) && count >= 0) return `${count}`;
-  throw badArgument(`${name} must be a whole number from 0 up, not ${String(count)}.`);
+  throw badArgument(`${name} must be a whole number from 0 up, not ${shownArgument(count)}.`);
 }
 
 export function scoreWord(name: string, score: number): string {

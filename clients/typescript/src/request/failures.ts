@@ -270,3 +270,8 @@ export function behindError(timeoutMs: number, awaited: string): MemDbError {
   const message = `The call waited ${timeoutMs} ms (timeoutMs) for ${awaited}. It had no effect.`;
   return new MemDbError('timeout', message, { outcome: 'not-applied' });
 }
+
+/** Quotes a string, so that a message tells "5000" from 5000. */
+export function shownArgument(argument: unknown): string {
+  return typeof argument === 'string' ? JSON.stringify(argument) : String(argument);
+}
