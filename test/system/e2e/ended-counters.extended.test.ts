@@ -6,6 +6,7 @@ import { startCluster } from '../../../src/cli/testing.js';
 const [COUNTERS, CALLERS] = [1_000_000, 2000];
 
 test('after half a million counters have expired, and as many are deleted, nine tenths of their memory and disk are free', async (t) => {
+  // Each assertion starts this time anew, so it bounds a stall and the wait for free memory, but not the rate of the calls.
   t.timeout(900_000);
   const cluster = await startCluster({ nodes: 3 });
   t.teardown(() => cluster.stop());
@@ -19,7 +20,8 @@ test('after half a million counters have expired, and as many are deleted, nine 
   const forHalf = (call: (number: number) => Promise<unknown>): Promise<unknown> =>
     Promise.all(
       Array.from({ length: CALLERS }, async (_, first) => {
-        for (let number = first; number < COUNTERS / 2; number += CALLERS) await call(number);
+        for (let number = first; number < COUNTERS / 2; number += CALLERS)
+          await (first === 0 ? t.notThrowsAsync(call(number)) : call(number));
       }),
     );
   const [empty, beganMs] = [await sizes(), Date.now()];
