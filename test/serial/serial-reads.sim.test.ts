@@ -77,3 +77,20 @@ test('a confirmation does not count for an undecided record that has replaced th
   t.true(cluster.names.filter((name) => stage.valueAt(name, hashed) === value).length >= 2, value);
   t.true(metricSum(cluster, 'serial_rounds_total') > before);
 });
+
+test('a condition does not fail because the proposer has missed the write of the key', (t) =>
+  withClient({}, async (db, cluster) => {
+    const { key, hash, view, bytes } = keyWithReplicas(cluster, ([first]) => first === 'n1');
+    cluster.world.cut('n2', 'n1');
+    t.is(new SimSession(cluster, 'writer').set('n2', key, 'old').error, undefined);
+    t.false(cluster.node('n1').store?.lookup(hash, view, 0, bytes.length));
+    // The proposer's own answer is late, so the two replicas that agree on the value form the majority.
+    const { acceptor } = cluster.node('n1').replication?.serial ?? t.fail();
+    let reads = 0;
+    acceptor.read = () => {
+      reads++;
+      cluster.world.heal();
+    };
+    t.true((await db.compareAndSet(key, { expected: 'old', next: 'new' })).applied);
+    t.is(reads, 1);
+  }));

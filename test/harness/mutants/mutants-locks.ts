@@ -56,7 +56,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
   {
     name: 'absence-not-confirmed',
     why: 'A proposer that lacks a key fails a condition on it, whatever the other replicas hold.',
-    workload: 'serial',
+    test: 'test/serial/serial-reads.sim.test.ts',
     file: 'dist/src/serial/serial-reads.js',
     find: 'if (content === SerialContent.value || accepted.counter !== 0 || !isSame)',
     replace: 'if (false)',

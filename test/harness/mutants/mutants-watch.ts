@@ -22,7 +22,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-expiry-without-record',
     why: 'A value that expires gets no tombstone, so a watch that has resumed never hears of it.',
-    workload: 'watch',
+    test: 'test/watch/watches.copy.sim.test.ts',
     file: 'dist/src/keys/expiry.js',
     find: 'store.partitionVersions.isWatched(segment, offset) ||',
     replace: '',
