@@ -32,8 +32,10 @@ test('after half a million counters have expired, and as many are deleted, nine 
   await forHalf((number) => db.counter(`user:${number}`).delete());
   const endedMs = Math.max(Date.now(), expiresAt.getTime());
   let left = full;
+  t.teardown(() =>
+    t.log(`memory and disk of each node: ${empty} empty, ${full} full, ${left} after ${Date.now() - endedMs} ms`),
+  );
   while (left.some((bytes, at) => bytes - empty[at] > (full[at] - empty[at]) / 10))
     left = await sleep(1000).then(sizes);
-  t.log(`memory and disk of each node: ${empty} empty, ${full} full, ${left} after ${Date.now() - endedMs} ms`);
   t.true((await db.counters().next()).done);
 });
