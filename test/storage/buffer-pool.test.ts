@@ -33,6 +33,14 @@ test("the pool's spare memory is bounded, and is released under memory pressure"
   t.is(pool.bytes, 0);
 });
 
+test('a small segment keeps no shared buffer in use, unless memory is short', (t) => {
+  const pool = new BufferPool();
+  const { buffer } = pool.take(4 * MIB).memory;
+  t.not(pool.take(2 * MIB).memory.buffer, buffer);
+  pool.underPressure = true;
+  t.is(pool.take(2 * MIB).memory.buffer, buffer);
+});
+
 test('a segment of the largest size gets its own buffer instead of sharing one', (t) => {
   const pool = new BufferPool();
   const { memory } = pool.take(64 * MIB);

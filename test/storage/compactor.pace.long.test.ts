@@ -45,6 +45,34 @@ test('a small, often overwritten data set takes less than twice its size once wr
   t.true(accountedBytes < 2 * liveBytes, `${accountedBytes} bytes in memory for ${liveBytes} live`);
 });
 
+for (const [keys, laterWrites] of [
+  [1200, 0],
+  [1200, 3],
+  [2500, 0],
+]) {
+  test(`a log gives back the memory and disk of ${keys} long values that are gone, with ${laterWrites} writes after that`, (t) => {
+    const segmentBytes = 16 * 1024 * 1024;
+    const fileBytesMin = segmentBytes / MIN_LOG_FILE_SIZE_DIVISOR;
+    const world = new StorageWorld(2, { segmentBytes, fileBytesMin });
+    const long = new Uint8Array(100_000);
+    let counter = 0;
+    const write = (key: string, value: string | Uint8Array): void => {
+      world.set(key, value, ++counter);
+      if (counter % 5 === 0) world.settle();
+    };
+    world.untilAdmitted();
+    for (const value of [long, 'x']) for (let key = 0; key < keys; key++) write(`key-${key}`, value);
+    world.run(5000);
+    for (let left = laterWrites; left > 0; left--) write('later', long);
+    world.run(60_000);
+    const { logBytesOnDisk, accountedBytes } = world.store.stats();
+    // A log always has 9 MiB of files prepared.
+    t.true(logBytesOnDisk < 14 * 1024 * 1024, `${logBytesOnDisk} bytes on disk`);
+    t.true(accountedBytes < 4 * 1024 * 1024, `${accountedBytes} bytes in memory`);
+    for (let key = 0; key < keys; key++) t.is(world.get(`key-${key}`), 'x');
+  });
+}
+
 test('compaction does not merge full segments merely because newer segments are larger', (t) => {
   const world = new StorageWorld(3, { durability: 'none', segmentBytes: 16 * 1024 * 1024 });
   // Enough for segments of eight times the first size.

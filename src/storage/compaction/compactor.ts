@@ -252,11 +252,12 @@ export class Compactor {
   #startCompaction(): void {
     const { directory, log, pool, sizes, clock } = this.#options;
     if (log.pauses > 0) return;
+    const nowMs = clock.monotonicMs();
     log.rollOverIfFileDamaged();
+    if (nowMs - this.#sealedMs >= IDLE_AFTER_MS) log.rollOverIfOversized();
     this.#hasNewSealedSegment = false;
     if (!directory.segments.hasFreeSlot || this.#hasTooManyWrites) return;
     const { ordered } = directory.segments;
-    const nowMs = clock.monotonicMs();
     this.#searchedMs = nowMs;
     const pressure = this.#pressure;
     const pressed = pressure > 0;

@@ -195,6 +195,16 @@ export class ActiveLog {
     if (this.#files !== undefined && this.active.fileIsDamaged) this.rollOver();
   }
 
+  /**
+   * Rolls over if the active segment's file was made for far more data than is left. A quiet log would keep it for ever,
+   * with its memory and the files prepared after it. No file is spent while the disk has no room for the next.
+   */
+  rollOverIfOversized(): void {
+    if (!this.#options.sizes.isOversized(this.active.fileBytes)) return;
+    const supply = this.#files?.supply;
+    if (supply === undefined || (supply.count > 1 && !supply.full)) this.rollOver();
+  }
+
   /** Seals the active segment early. Returns false if the next cannot be opened yet. */
   rollOver(): boolean {
     if (!this.#canOpenNextSegment() || (this.#files !== undefined && this.active.file === undefined)) return false;

@@ -78,7 +78,10 @@ export class BufferPool {
   }
 
   #allocateFromExistingArenas(bytes: number): ReturnType<Arena['take']> {
+    // After most data is deleted, one small segment would keep a shared arena from being released.
+    const mayShare = bytes >= SHARED_ARENA_SEGMENT_BYTES_MIN || this.#underPressure;
     for (const arena of this.#arenas.values()) {
+      if (!mayShare && arena.memory.byteLength >= ARENA_BYTES) continue;
       const piece = arena.take(bytes);
       if (piece !== undefined) return piece;
     }

@@ -18,6 +18,8 @@ const LIVE_DATA_SEGMENT_COUNT_TARGET = 24;
  * twice as many segments are in use.
  */
 const TABLE_SLOTS_PER_LIVE_SEGMENT = 8;
+/** By this factor the data must have shrunk, so that data near the boundary of two sizes makes no segment oversized. */
+const OVERSIZED_DATA_FACTOR = 4;
 /** Smallest segment size. For a smaller segment, the overhead of a separate buffer would outweigh the memory saved. */
 const SEGMENT_BYTES_MIN: number = 512 * 1024;
 
@@ -55,6 +57,11 @@ export class SegmentSizes {
     while (bytes < this.bytesMax && bytes * 2 * this.#segmentsPerLive <= liveBytes) bytes *= 2;
     while (bytes < segmentBytesMax && (bytes * 2 * slotsMax) / TABLE_SLOTS_PER_LIVE_SEGMENT <= liveBytes) bytes *= 2;
     return bytes;
+  }
+
+  /** Whether a segment of `bytes` was sized for far more live data than there is now. */
+  isOversized(bytes: number): boolean {
+    return bytes > this.bytes && this.#table.liveBytes * OVERSIZED_DATA_FACTOR < bytes * this.#segmentsPerLive;
   }
 
   /** Size of the next segment, enlarged if necessary to hold a record of `recordBytes`. */
