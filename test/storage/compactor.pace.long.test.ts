@@ -45,33 +45,50 @@ test('a small, often overwritten data set takes less than twice its size once wr
   t.true(accountedBytes < 2 * liveBytes, `${accountedBytes} bytes in memory for ${liveBytes} live`);
 });
 
+const MIB = 1024 * 1024;
+
+/** A log in which so many long values have just been replaced by short ones. */
+function shrunkenLog(keys: number) {
+  const world = new StorageWorld(2, { segmentBytes: 16 * MIB, fileBytesMin: (16 * MIB) / MIN_LOG_FILE_SIZE_DIVISOR });
+  let counter = 0;
+  const write = (key: string, bytes: number): void => {
+    world.set(key, 'x'.repeat(bytes), ++counter);
+    if (counter % 5 === 0) world.settle();
+  };
+  world.untilAdmitted();
+  for (const bytes of [100_000, 1]) for (let key = 0; key < keys; key++) write(`key-${key}`, bytes);
+  return { world, write };
+}
+
 for (const [keys, laterWrites] of [
   [1200, 0],
   [1200, 3],
   [2500, 0],
+  [2500, 80],
 ]) {
   test(`a log gives back the memory and disk of ${keys} long values that are gone, with ${laterWrites} writes after that`, (t) => {
-    const segmentBytes = 16 * 1024 * 1024;
-    const fileBytesMin = segmentBytes / MIN_LOG_FILE_SIZE_DIVISOR;
-    const world = new StorageWorld(2, { segmentBytes, fileBytesMin });
-    const long = new Uint8Array(100_000);
-    let counter = 0;
-    const write = (key: string, value: string | Uint8Array): void => {
-      world.set(key, value, ++counter);
-      if (counter % 5 === 0) world.settle();
-    };
-    world.untilAdmitted();
-    for (const value of [long, 'x']) for (let key = 0; key < keys; key++) write(`key-${key}`, value);
-    world.run(5000);
-    for (let left = laterWrites; left > 0; left--) write('later', long);
+    const { world, write } = shrunkenLog(keys);
+    for (let key = 0; key < laterWrites; key++) {
+      world.run(500);
+      write(`later-${key}`, 100_000);
+    }
     world.run(60_000);
-    const { logBytesOnDisk, accountedBytes } = world.store.stats();
+    const { logBytesOnDisk, accountedBytes, liveBytes } = world.store.stats();
     // A log always has 9 MiB of files prepared.
-    t.true(logBytesOnDisk < 14 * 1024 * 1024, `${logBytesOnDisk} bytes on disk`);
-    t.true(accountedBytes < 4 * 1024 * 1024, `${accountedBytes} bytes in memory`);
+    t.true(logBytesOnDisk < liveBytes + 15 * MIB, `${logBytesOnDisk} bytes on disk for ${liveBytes} live`);
+    t.true(accountedBytes < liveBytes + 5 * MIB, `${accountedBytes} bytes in memory for ${liveBytes} live`);
     for (let key = 0; key < keys; key++) t.is(world.get(`key-${key}`), 'x');
   });
 }
+
+test('on a full disk, a log keeps the room in its oversized segment for writes', (t) => {
+  const { world } = shrunkenLog(2500);
+  world.run(3000);
+  world.image.behaviour.capacityBytes = world.image.usedBytes();
+  const { preparedSegments } = world.store.stats();
+  world.run(60_000);
+  t.is(world.store.stats().preparedSegments, preparedSegments);
+});
 
 test('compaction does not merge full segments merely because newer segments are larger', (t) => {
   const world = new StorageWorld(3, { durability: 'none', segmentBytes: 16 * 1024 * 1024 });

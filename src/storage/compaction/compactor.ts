@@ -284,11 +284,14 @@ export class Compactor {
       ? LIVE_FRACTION_TO_COMPACT_MAX
       : Math.max(pressedShareMax, isIdleDue ? IDLE_LIVE_FRACTION_TO_COMPACT_MAX : 0);
     const choice = pressed ? { neighbourShareMax: LIVE_FRACTION_TO_COMPACT_MAX, countsUnusedMemory: true } : {};
-    const damaged = ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]);
+    const isTooRoomy = ({ tail, fileBytes }: Segment): boolean => 2 * tail < fileBytes && sizes.isOversized(fileBytes);
+    const rewritten =
+      ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]) ??
+      (isIdleDue ? ordered.find((segment, index) => atRest[index] && isTooRoomy(segment)) : undefined);
     const group =
-      damaged === undefined
+      rewritten === undefined
         ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallSegmentThresholdBytes(), choice)
-        : [damaged];
+        : [rewritten];
     if (group.length === 0) return;
     const bytes = group.reduce((sum, segment) => sum + segment.liveBytes, 0);
     this.#budgetBytes -= bytes;

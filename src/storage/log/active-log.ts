@@ -200,9 +200,10 @@ export class ActiveLog {
    * with its memory and the files prepared after it. No file is spent while the disk has no room for the next.
    */
   rollOverIfOversized(): void {
-    if (!this.#options.sizes.isOversized(this.active.fileBytes)) return;
+    const { fileBytes } = this.active;
+    if (!this.#options.sizes.isOversized(fileBytes)) return;
     const supply = this.#files?.supply;
-    if (supply === undefined || (supply.count > 1 && !supply.full)) this.rollOver();
+    if (supply === undefined || (supply.count > 1 && supply.hasSpaceFor(fileBytes))) this.rollOver();
   }
 
   /** Seals the active segment early. Returns false if the next cannot be opened yet. */
