@@ -47,14 +47,19 @@ function stage(nodes: number) {
   return { world, cluster, session, wait, begin, holdStream, overwrite, finalValue };
 }
 
-/** Makes each write at a node the repeat of an attempt that was sent at this Lamport counter. */
-function repeatAt(cluster: SimCluster, node: string, since: number): void {
+/** Gives each write at a node these terms. */
+function withTerms(cluster: SimCluster, node: string, terms: Partial<Request['terms']>): void {
   const writes = cluster.node(node).replication?.writes as { write: (request: Request, ...rest: never[]) => void };
   const write = writes.write.bind(writes);
   writes.write = (request, ...rest) => {
-    Object.assign(request.terms, { since, bound: 2 ** 30 });
+    Object.assign(request.terms, terms);
     write(request, ...rest);
   };
+}
+
+/** Makes each write at a node the repeat of an attempt that was sent at this Lamport counter. */
+function repeatAt(cluster: SimCluster, node: string, since: number): void {
+  withTerms(cluster, node, { since, bound: 2 ** 30 });
 }
 
 const outcomesOf = (replies: readonly BareReply[]): string[] => replies.map(({ error }) => error?.outcome ?? 'done');
@@ -142,6 +147,14 @@ for (const isOverwritten of [true, false])
     );
     t.is(session.get('n3', 'key').counter, counter);
   });
+
+test('a late attempt does not undo a write that is stamped above its bound', (t) => {
+  const { cluster, session, overwrite, finalValue } = stage(3);
+  const bound = session.to('n1').counter + 1000;
+  t.is(overwrite('n1'), undefined);
+  withTerms(cluster, 'n1', { bound });
+  t.deepEqual([session.set('n1', 'key', 'late').error?.outcome, finalValue()], ['not-applied', 'y']);
+});
 
 test('the repeat of a deletion shuts out an earlier write, also if it finds the key deleted', (t) => {
   const { world, cluster, session, begin, finalValue } = stage(3);

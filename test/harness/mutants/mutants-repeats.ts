@@ -7,7 +7,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'write-ignores-bound',
     why: 'A coordinator stamps a late attempt above its bound.',
-    workload: 'late-copies',
+    test: 'test/keys/writes.once.sim.test.ts',
     file: 'dist/src/keys/writes.js',
     find: '!lamport.isBelow(request.terms.bound, currentCounter)',
     replace: 'false',
