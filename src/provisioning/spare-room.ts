@@ -23,5 +23,5 @@ export function spareRoomOf(
 
 export function spareRoomText({ limitBytes, plainBytes }: SpareRoom): string {
   if (limitBytes === 0) return 'nothing more fits; raise storage.max_memory, or add nodes';
-  return `about ${showBytes(limitBytes)} more fits in the limits of applications, or ${showBytes(plainBytes)} of plain keys`;
+  return `about ${showBytes(limitBytes)} more fits in the limits of applications, or ${showBytes(plainBytes)} of keys outside them`;
 }

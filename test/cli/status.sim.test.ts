@@ -7,7 +7,7 @@ test('memdb status says how much more fits, and follows a reloaded limit', async
   t.notRegex((await memdb('status')).text, /^memory/m);
   storage.memoryBytesMax = 3200 * 2 ** 20;
   for (const name of cluster.names) cluster.reload(name);
-  t.regex((await memdb('status')).text, /^memory +about 2\.08 GiB more fits .* or 2\.50? GiB of plain keys$/m);
+  t.regex((await memdb('status')).text, /^memory +about 2\.08 GiB more fits .* or 2\.50? GiB of keys outside them$/m);
 });
 
 test('memdb status shows the encryption key of each node, and warns while they differ', async (t) => {

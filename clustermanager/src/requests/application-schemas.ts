@@ -22,7 +22,7 @@ const oldConnections = z
 const room = z
   .object({ limitBytes: z.number(), plainBytes: z.number() })
   .optional()
-  .describe('how much more fits the cluster: in the limits of applications, or as plain keys');
+  .describe('how much more fits the cluster: in the limits of applications, or as keys outside them');
 const summary = {
   name: z.string(),
   state: z.enum(['active', 'rotating', 'restoring', 'removing']),

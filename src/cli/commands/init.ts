@@ -140,7 +140,7 @@ function roomText({ node: { processes, listen }, storage: { memoryBytesMax: byte
     processes === 1
       ? ''
       : ` It runs ${processes} processes, on the ports ${listen.port} to ${listen.port + processes - 1}.`;
-  return `With a storage.max_memory of ${formatBytes(bytes)}, a machine has room for applications with limits of ${inAll(applicationBytesWithin)} together, or for ${inAll(dataBytesWithin)} of plain keys.${ports}\n`;
+  return `With a storage.max_memory of ${formatBytes(bytes)}, a machine has room for applications with limits of ${inAll(applicationBytesWithin)} together, or for ${inAll(dataBytesWithin)} of keys outside applications.${ports}\n`;
 }
 
 /** A limit for a first application. It fits the smallest node if the memory of the machines is not known. */
