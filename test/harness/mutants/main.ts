@@ -1,6 +1,6 @@
 /** `npm run mutants [-- NAME... --seeds K --minutes M --processes P --record --since COMMIT --sample N]`: every planted bug is caught by the simulator (docs/design/testing.md). */
 import { execFileSync } from 'node:child_process';
-import { randomInt } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { recordCatchingSeed } from './catching-seeds.js';
@@ -8,6 +8,7 @@ import { mutantsIn } from './changed-mutants.js';
 import { huntAll } from './hunt-all.js';
 import { BaselineRuns, type Hunt, huntMutant } from './hunt-mutant.js';
 import { MUTANTS } from './mutants.js';
+import { sampleOf } from './sample.js';
 
 /** A mutant has survived when its hunt has reached one of these. */
 const [SEEDS_MAX, MINUTES_MAX] = [500, 10];
@@ -45,8 +46,7 @@ async function main(args: readonly string[]): Promise<number> {
     );
     return 2;
   }
-  const chosen =
-    size === left.length ? left : Array.from({ length: size }, () => left.splice(randomInt(left.length), 1)[0]);
+  const chosen = sampleOf(left, size, JSON.parse(readFileSync('package.json', 'utf8')).version);
   const sound = new BaselineRuns();
   const hunt = async (name: string): Promise<Hunt> => {
     const result = await huntMutant(name, seedsMax, processes, sound, 60_000 * minutes);

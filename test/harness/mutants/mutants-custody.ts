@@ -63,7 +63,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-trusts-any-whole-log',
     why: 'A damaged backup counts as complete if one replica of each partition has a whole log.',
-    workload: 'backup',
+    test: 'test/backup/log-damage.sim.test.ts',
     file: 'dist/src/backup/contents/log-damage.js',
     find: 'lacking.length >= majorityOf(replicas)',
     replace: 'lacking.length >= replicas',

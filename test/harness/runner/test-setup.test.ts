@@ -10,8 +10,8 @@ import { WORKLOADS } from '../simulator/run/sim-options.js';
 import { SimRandom } from '../simulator/world/sim-random.js';
 import { SEED } from '../support/seed.js';
 
-/** May use unseeded randomness: exploring commands, a sample of mutants, the search for free ports, and files that only mention it. */
-const MAY_DRAW = /\/(explore\/main|mutants\/main|simulator\/run\/main|free-ports|(ambient-uses|test-setup)\.test)\.ts$/;
+/** May use unseeded randomness: exploring commands, the search for free ports, and files that only mention it. */
+const MAY_DRAW = /\/(explore\/main|simulator\/run\/main|free-ports|(ambient-uses|test-setup)\.test)\.ts$/;
 
 function testFilesWith(pattern: RegExp): string[] {
   const folder = join(repository, 'test');
