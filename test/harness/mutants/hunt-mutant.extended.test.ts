@@ -2,7 +2,7 @@ import test from 'ava';
 import { BaselineRuns, huntMutant } from './hunt-mutant.js';
 import { mutantOf } from './mutants.js';
 
-/** `npm run mutants` runs all mutants. These few show that the mechanism works. */
+/** `npm run mutants` runs all mutants. These few show that the mechanism works, and must fit into the code that `.ci/release` has marked. */
 const part = ['quorum-one-too-small', 'pairing-leaves-processes-uneven'].map(mutantOf);
 const SEEDS_MAX = 500;
 

@@ -71,8 +71,8 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     why: 'The pairing with a smaller server loads the processes of a larger one unevenly.',
     test: 'test/cluster/pair-processes.test.ts',
     file: 'dist/src/cluster/epochs/pair-processes.js',
-    find: 'byWorth.toSorted((a, b) => a.worth[a.process] - b.worth[b.process])',
-    replace: '[]',
+    find: 'byWorth.toSorted(',
+    replace: '[].toSorted(',
   },
   {
     name: 'first-attempt-passes-follower',
