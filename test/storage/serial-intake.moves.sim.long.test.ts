@@ -85,6 +85,33 @@ test('a proposal accepted by two of five replicas does not count as chosen once 
   t.is(session.get('n3', key.key, LEVEL.serial).value, first);
 });
 
+test('a new replica that has made a promise gets the plain value under the promises of the old ones', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
+  const initialMembers = ['n1', 'n2', 'n3'];
+  cluster.start(initialMembers);
+  cluster.awaitReady(initialMembers);
+  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
+  cluster.start(['n4']);
+  const [session, change] = [new SimSession(cluster), new SimReconfiguration(cluster)];
+  const key = keyWithReplicas(cluster, () => true);
+  t.is(session.set('n1', key.key, 'acknowledged', LEVEL.all).error, undefined);
+
+  // The proposer ends after its Prepare, which reaches n4 before the partition does.
+  const ballot = { counter: 1000, node: cluster.node('n1').number, generation: 0 };
+  const promise = (name: string): void =>
+    cluster.node(name).replication?.serial.acceptor.prepare(Namespace.key, key.hash, key.bytes, ballot, () => {});
+  for (const name of initialMembers) promise(name);
+  change.begin('n1', [change.joinOf('n4'), change.leaveOf('n1')], ['n4']);
+  promise('n4');
+  t.deepEqual(
+    [stateAt(cluster, 'n4', key).promised, stateAt(cluster, 'n4', key).content],
+    [ballot, SerialContent.never],
+  );
+  change.awaitComplete(['n2', 'n3', 'n4']);
+  t.is(Buffer.from(stateAt(cluster, 'n4', key).value).toString(), 'acknowledged');
+});
+
 function stateAt(cluster: SimCluster, name: string, { hash, view, bytes }: HashedKey): SerialState {
   const { store } = cluster.node(name);
   if (store === undefined) throw new Error(`${name} has no store`);
