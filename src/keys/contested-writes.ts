@@ -257,12 +257,11 @@ export class ContestedWrites {
     const at = writes.findLastIndex(({ isAnswered }) => !isAnswered);
     if (at === -1) return;
     const write = writes[at];
-    const { consistency, target } = write.request;
+    const { consistency } = write.request;
     const isStampTooLow = write.lsn <= write.majorityAnsweredAtLsn && write.majorityAnsweredAtLsn < Number.MAX_VALUE;
     if (!isStampTooLow || (consistency === Consistency.one && set.coordinates)) return;
     if (hasMajority(set, this.#holdersOf(write, set)) || write.refusers(set) === 0 || !write.isUnseen) return;
-    const isFollowed = writes.slice(at + 1).some(({ request }) => request.target.session === target.session);
-    if (isFollowed || write.isFollowedByWeaker) {
+    if (isFollowedByAnswered(write, writes)) {
       this.#fail(write, OVERWRITTEN_BY_LATER_WRITE_ERROR);
       this.#stampLastAgain(contested, set);
       return;
@@ -289,6 +288,10 @@ export class ContestedWrites {
     contested.promiseLsn ??= set.selfIndex === -1 ? 0 : this.#promise(contested.key, unanswered[0].counter);
     if (contested.promiseLsn === undefined || contested.promiseLsn > store.durableLsn) return;
     for (const write of unanswered) {
+      if (isFollowedByAnswered(write, contested.writes)) {
+        this.#fail(write, OVERWRITTEN_BY_LATER_WRITE_ERROR);
+        continue;
+      }
       write.isAnswered = true;
       store.heldStamps.disown(write.counter, self);
       this.#giveToRound(write.request, operationIdOfStamp({ counter: write.counter, node: self }));
@@ -361,6 +364,16 @@ export class ContestedWrites {
   #all(): ContestedKey[] {
     return [...this.#keysByHash.values()].flat();
   }
+}
+
+/** Whether a later write of its connection to the key has been answered. Writing it again would pass that one. */
+function isFollowedByAnswered(write: ContestedWrite, writes: readonly ContestedWrite[]): boolean {
+  const { session } = write.request.target;
+  const later = writes.slice(writes.indexOf(write) + 1);
+  return (
+    write.isFollowedByWeaker ||
+    later.some(({ isAnswered, request }) => isAnswered && request.target.session === session)
+  );
 }
 
 function unansweredOf({ writes, behind }: ContestedKey): Request[] {

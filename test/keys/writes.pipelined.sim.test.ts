@@ -1,7 +1,9 @@
+import { Namespace } from '@memdb/protocol';
 import test from 'ava';
 import { RecordKind } from '../../src/model/record.js';
 import type { Store } from '../../src/storage/store.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -38,6 +40,30 @@ test('a retried write does not overwrite a later write that its connection made 
   t.true(stamps[1] > 0);
   t.true(unknown === 1 || stamps[0] < stamps[1], `stamps ${stamps}`);
   t.not(session.get('n3', 'key').value, 'earlier');
+});
+
+test('a write that promises refuse goes to no round after a later, weaker one was acknowledged', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 3 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  const client = session.to('n1');
+  world.run(world.nowMs + 2000);
+  const { key, hash, bytes } = keyWithReplicas(cluster, () => true);
+  const ballot = { counter: 1, node: cluster.node('n2').number, generation: 0 };
+  for (const name of ['n2', 'n3']) {
+    cluster.node(name).replication?.serial.acceptor.prepare(Namespace.key, hash, bytes, ballot, () => {});
+    world.cut(name, 'n1', { oneWay: true });
+  }
+  const outcomes: string[] = [];
+  client.set(key, 'earlier', LEVEL.quorum, ({ error }) => outcomes.push(`earlier ${error?.outcome ?? 'done'}`));
+  client.set(key, 'later', LEVEL.one, ({ error }) => outcomes.push(`later ${error?.outcome ?? 'done'}`));
+  world.run(world.nowMs + 50);
+  world.heal();
+  world.run(world.nowMs + 3000);
+  t.deepEqual(outcomes, ['later done', 'earlier unknown']);
+  t.not(session.get('n3', key).value, 'earlier');
 });
 
 test('a retried write stays below a later, weaker one that the log no longer shows', (t) => {

@@ -27,6 +27,22 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     replace: 'false',
   },
   {
+    name: 'round-passes-weaker-write',
+    why: 'A write that promises have refused goes to a round, after a later, weaker one of its connection.',
+    test: 'test/keys/writes.pipelined.sim.test.ts',
+    file: 'dist/src/keys/contested-writes.js',
+    find: 'isFollowedByAnswered(write, contested.writes)',
+    replace: 'false',
+  },
+  {
+    name: 'promise-moves-without-its-value',
+    why: 'A new replica gets the promise of a key without the plain version under it.',
+    test: 'test/storage/serial-intake.moves.sim.long.test.ts',
+    file: 'dist/src/storage/log/moved-record.js',
+    find: 'counter === 0 || ',
+    replace: '',
+  },
+  {
     name: 'slow-read-leaves-every-node',
     why: 'A client abandons a slow read at each node in turn.',
     test: 'test/client/retry.test.ts',

@@ -79,7 +79,9 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     file: CONTESTED,
     find: 'const at = writes.findLastIndex(',
     replace: 'const at = writes.findIndex(',
-    also: [{ file: CONTESTED, find: 'if (isFollowed || ', replace: 'if (' }],
+    also: [
+      { file: CONTESTED, find: 'if (isFollowedByAnswered(write, writes))', replace: 'if (write.isFollowedByWeaker)' },
+    ],
   },
   {
     name: 'deadline-ignored',
