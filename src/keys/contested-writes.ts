@@ -261,7 +261,7 @@ export class ContestedWrites {
     const isStampTooLow = write.lsn <= write.majorityAnsweredAtLsn && write.majorityAnsweredAtLsn < Number.MAX_VALUE;
     if (!isStampTooLow || (consistency === Consistency.one && set.coordinates)) return;
     if (hasMajority(set, this.#holdersOf(write, set)) || write.refusers(set) === 0 || !write.isUnseen) return;
-    if (isFollowedByAnswered(write, writes)) {
+    if (write.isFollowedByWeaker || answeredFollowersOf(write, writes).length !== 0) {
       this.#fail(write, OVERWRITTEN_BY_LATER_WRITE_ERROR);
       this.#stampLastAgain(contested, set);
       return;
@@ -288,7 +288,8 @@ export class ContestedWrites {
     contested.promiseLsn ??= set.selfIndex === -1 ? 0 : this.#promise(contested.key, unanswered[0].counter);
     if (contested.promiseLsn === undefined || contested.promiseLsn > store.durableLsn) return;
     for (const write of unanswered) {
-      if (isFollowedByAnswered(write, contested.writes)) {
+      const isWeaker = ({ request }: ContestedWrite): boolean => request.consistency < write.request.consistency;
+      if (write.isFollowedByWeaker || answeredFollowersOf(write, contested.writes).some(isWeaker)) {
         this.#fail(write, OVERWRITTEN_BY_LATER_WRITE_ERROR);
         continue;
       }
@@ -366,14 +367,11 @@ export class ContestedWrites {
   }
 }
 
-/** Whether a later write of its connection to the key has been answered. Writing it again would pass that one. */
-function isFollowedByAnswered(write: ContestedWrite, writes: readonly ContestedWrite[]): boolean {
+/** The later writes of its connection to the key that have been answered. Writing it again would pass those. */
+function answeredFollowersOf(write: ContestedWrite, writes: readonly ContestedWrite[]): ContestedWrite[] {
   const { session } = write.request.target;
   const later = writes.slice(writes.indexOf(write) + 1);
-  return (
-    write.isFollowedByWeaker ||
-    later.some(({ isAnswered, request }) => isAnswered && request.target.session === session)
-  );
+  return later.filter(({ isAnswered, request }) => isAnswered && request.target.session === session);
 }
 
 function unansweredOf({ writes, behind }: ContestedKey): Request[] {

@@ -179,6 +179,19 @@ export class PartitionVersions {
     return table;
   }
 
+  /** The buckets in which equal digests prove nothing, since they do not cover the plain version under a bare promise. */
+  bucketsWithBarePromise(partition: number): Set<number> {
+    const { index, segments, versions } = this.#directory;
+    const buckets = new Set<number>();
+    if (versions.serial[partition] === 0) return buckets;
+    index.each(partition, (hash, location) => {
+      const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
+      if (segment.kindAt(offset) === RecordKind.serial && recordCounter(segment.view, offset) === 0)
+        buckets.add(bucketOfHash(hash));
+    });
+    return buckets;
+  }
+
   /**
    * Lists the newest version of up to `limit` keys in one hash bucket, for anti-entropy. Omits Paxos states that the
    * local purge watermark or the peer's (`other`) covers, but includes plain tombstones that they cover.

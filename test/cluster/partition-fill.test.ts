@@ -17,6 +17,7 @@ for (const isDropped of [false, true])
         watermarkOf: () => NO_WATERMARK,
         adoptPaxosPurgeWatermark: () => ++adoptions > 0,
         digestTableOf: () => table,
+        bucketsWithBarePromise: () => new Set(),
       },
     } as unknown as Store;
     const task = new PartitionCopyTask({ partition: 0, sources: [1], needed: 1, isReplica: false }, true, {

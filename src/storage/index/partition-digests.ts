@@ -118,13 +118,14 @@ export function hasNoBucket({ low, high }: Buckets): boolean {
   return low === 0 && high === 0;
 }
 
-/** Returns the hash buckets in which the given digest tables are not all equal. */
-export function differingBuckets([first, ...others]: readonly Int32Array[]): Buckets {
+/** Returns the hash buckets in which the given digest tables are not all equal, and the `doubted` ones. */
+export function differingBuckets([first, ...others]: readonly Int32Array[], doubted?: ReadonlySet<number>): Buckets {
   let low = 0;
   let high = 0;
   for (let bucket = 0; bucket < ANTI_ENTROPY_BUCKETS; bucket++) {
     const at = bucket * 2;
-    if (others.every((other) => other[at] === first[at] && other[at + 1] === first[at + 1])) continue;
+    const isEqual = others.every((other) => other[at] === first[at] && other[at + 1] === first[at + 1]);
+    if (isEqual && doubted?.has(bucket) !== true) continue;
     if (bucket < 32) low |= 1 << bucket;
     else high |= 1 << (bucket - 32);
   }

@@ -36,19 +36,18 @@ export function appendRecordForPeer(run: OutgoingBuffer, segment: Segment, offse
 
 /**
  * Adds a key's Paxos promise to `run`, a buffer of records for a peer, if the verified record at `offset` has one above
- * its accepted ballot. Two kinds of record are added whole instead, since the peer might not fetch them:
- * - a first proposal made without Prepare, which version lists name as the plain version that it is based on;
- * - a promise over a plain version. Digests do not cover that version, so a peer with any promise seems to have it.
+ * its accepted ballot. A first proposal made without Prepare is added whole instead, since version lists name only
+ * the plain version that it is based on, and the peer would not fetch it.
  */
 export function appendPaxosPromiseForPeer(run: OutgoingBuffer, segment: Segment, offset: number): void {
   const { view } = segment;
   const kind = segment.kindAt(offset);
   if (!isPaxosRecordKind(kind)) return;
-  const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
-  if (counter === 0 || readPaxosHeaderIntoScratch(view, offset).baseContent !== NO_BASE) {
+  if (readPaxosHeaderIntoScratch(view, offset).baseContent !== NO_BASE) {
     appendRecordForPeer(run, segment, offset, segment.recordSizeAt(offset));
     return;
   }
+  const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
   const promised = serialPromised(view, serialStateOffset(view, offset), counter, node);
   if (promised.counter === counter && promised.node === node) return;
   const state = { ...FRESH_SERIAL_STATE, promised };

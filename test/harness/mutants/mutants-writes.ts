@@ -79,9 +79,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     file: CONTESTED,
     find: 'const at = writes.findLastIndex(',
     replace: 'const at = writes.findIndex(',
-    also: [
-      { file: CONTESTED, find: 'if (isFollowedByAnswered(write, writes))', replace: 'if (write.isFollowedByWeaker)' },
-    ],
+    also: [{ file: CONTESTED, find: '|| answeredFollowersOf(write, writes).length !== 0', replace: '' }],
   },
   {
     name: 'deadline-ignored',
