@@ -261,7 +261,8 @@ export class ContestedWrites {
     const isStampTooLow = write.lsn <= write.majorityAnsweredAtLsn && write.majorityAnsweredAtLsn < Number.MAX_VALUE;
     if (!isStampTooLow || (consistency === Consistency.one && set.coordinates)) return;
     if (hasMajority(set, this.#holdersOf(write, set)) || write.refusers(set) === 0 || !write.isUnseen) return;
-    if (write.isFollowedByWeaker || answeredFollowersOf(write, writes).length !== 0) {
+    const { session } = write.request.target;
+    if (write.isFollowedByWeaker || writes.slice(at + 1).some(({ request }) => request.target.session === session)) {
       this.#fail(write, OVERWRITTEN_BY_LATER_WRITE_ERROR);
       this.#stampLastAgain(contested, set);
       return;
@@ -287,9 +288,9 @@ export class ContestedWrites {
     if (unanswered.length === 0 || !unanswered.every(({ isUnseen }) => isUnseen)) return;
     contested.promiseLsn ??= set.selfIndex === -1 ? 0 : this.#promise(contested.key, unanswered[0].counter);
     if (contested.promiseLsn === undefined || contested.promiseLsn > store.durableLsn) return;
+    const overtaken = overtakenByWeaker(contested.writes);
     for (const write of unanswered) {
-      const isWeaker = ({ request }: ContestedWrite): boolean => request.consistency < write.request.consistency;
-      if (write.isFollowedByWeaker || answeredFollowersOf(write, contested.writes).some(isWeaker)) {
+      if (overtaken.has(write)) {
         this.#fail(write, OVERWRITTEN_BY_LATER_WRITE_ERROR);
         continue;
       }
@@ -367,11 +368,18 @@ export class ContestedWrites {
   }
 }
 
-/** The later writes of its connection to the key that have been answered. Writing it again would pass those. */
-function answeredFollowersOf(write: ContestedWrite, writes: readonly ContestedWrite[]): ContestedWrite[] {
-  const { session } = write.request.target;
-  const later = writes.slice(writes.indexOf(write) + 1);
-  return later.filter(({ isAnswered, request }) => isAnswered && request.target.session === session);
+/** The writes that a later, weaker write of their connection has overtaken. Writing one again would reverse the order of the two. */
+function overtakenByWeaker(writes: readonly ContestedWrite[]): Set<ContestedWrite> {
+  const overtaken = new Set<ContestedWrite>();
+  /** For each connection, the lowest consistency among its answered writes after the current one. */
+  const weakest = new Map<object, number>();
+  for (const write of writes.toReversed()) {
+    const { target, consistency } = write.request;
+    const weakestLater = weakest.get(target.session) ?? Number.POSITIVE_INFINITY;
+    if (write.isFollowedByWeaker || weakestLater < consistency) overtaken.add(write);
+    if (write.isAnswered) weakest.set(target.session, Math.min(weakestLater, consistency));
+  }
+  return overtaken;
 }
 
 function unansweredOf({ writes, behind }: ContestedKey): Request[] {

@@ -31,7 +31,7 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     why: 'A write that promises have refused goes to a round, after a later, weaker one of its connection.',
     test: 'test/keys/writes.pipelined.sim.test.ts',
     file: 'dist/src/keys/contested-writes.js',
-    find: 'write.isFollowedByWeaker || answeredFollowersOf(write, contested.writes).some(isWeaker)',
+    find: 'overtaken.has(write)',
     replace: 'false',
   },
   {

@@ -79,7 +79,13 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     file: CONTESTED,
     find: 'const at = writes.findLastIndex(',
     replace: 'const at = writes.findIndex(',
-    also: [{ file: CONTESTED, find: '|| answeredFollowersOf(write, writes).length !== 0', replace: '' }],
+    also: [
+      {
+        file: CONTESTED,
+        find: '|| writes.slice(at + 1).some(({ request }) => request.target.session === session)',
+        replace: '',
+      },
+    ],
   },
   {
     name: 'deadline-ignored',
