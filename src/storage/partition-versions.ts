@@ -19,6 +19,7 @@ import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import { ANTI_ENTROPY_TABLE_WORDS, bucketOfHash, xorVersionIntoDigest } from './index/partition-digests.js';
 import {
+  type IndexedKeyCallback,
   type LocalPurgeLimits,
   PartitionPurgeSurvey,
   type PurgeSurveyRequest,
@@ -54,8 +55,6 @@ export interface VersionListEntry {
 /** Receives a requested record, `segment.bytes[offset, offset + bytes)`. Returns false to stop. */
 export type OnRecord = (segment: Segment, offset: number, bytes: number) => boolean;
 
-type IndexedKeyCallback = (hash: number, segment: Segment, offset: number) => void;
-
 /** The methods of `Store` needed to log a purge watermark (the stamp up to which tombstones are erased). */
 export interface MetaWriter {
   admission(bytes: number, kind: number): Admission;
@@ -82,9 +81,12 @@ export class PartitionVersions {
   /** The LSN of the last purge that has erased an expired value of those keys. Their watch began after its survey. */
   missedExpiryLsn = 0;
 
-  /** `listBucketVersions` calls `onBarePromise` for each key that has a Paxos promise but no accepted proposal. */
+  /** `listBucketVersions` and `surveyForPurge` call `onBarePromise` for keys that have a Paxos promise but no accepted proposal. */
   constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: IndexedKeyCallback) {
-    this.#onBarePromise = onBarePromise;
+    this.#onBarePromise = (hash, segment, offset) => {
+      verifyRecord(segment, offset);
+      onBarePromise(hash, segment, offset);
+    };
     this.#directory = directory;
     this.#metas = metas;
   }
@@ -215,8 +217,8 @@ export class PartitionVersions {
       xorVersionIntoDigest(table, 0, hash, kind, segment.view, offset);
       // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
       const isBare = isPaxosRecordKind(kind) && recordCounter(segment.view, offset) === 0;
-      if (isBare || isEntryKind(kind)) verifyRecord(segment, offset);
       if (isBare) this.#onBarePromise(hash, segment, offset);
+      else if (isEntryKind(kind)) verifyRecord(segment, offset);
       const isListed = listed.length < limit && !isPurgedPaxosState(watermark, segment, offset);
       if (isListed) listed.push(this.#toVersionListEntry(hash, segment, offset));
       last = { segment, offset };
@@ -276,7 +278,7 @@ export class PartitionVersions {
    * watermark to rise.
    */
   surveyForPurge(request: PurgeSurveyRequest, bounds: LocalPurgeLimits): Survey {
-    return new PartitionPurgeSurvey(this.#directory, request, bounds, this.isWatched);
+    return new PartitionPurgeSurvey(this.#directory, request, bounds, this.isWatched, this.#onBarePromise);
   }
 
   /**

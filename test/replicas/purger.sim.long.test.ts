@@ -1,7 +1,8 @@
-import { keyHash, Opcode, viewOf } from '@memdb/protocol';
+import { keyHash, Namespace, Opcode, viewOf } from '@memdb/protocol';
 import test from 'ava';
 import { RecordKind } from '../../src/model/record.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
+import { keyWithReplicas } from '../harness/simulator/checks/hashed-key.js';
 import {
   keysBeside,
   metricSum,
@@ -265,4 +266,26 @@ test('a purge whose survey finds a link down is begun again', (t) => {
   session.delete(first, 'key');
   t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
   t.true(surveys > 1);
+});
+
+test('promises of a dead proposer over differing plain versions do not hold up purges', (t) => {
+  const run = running(1);
+  const { cluster, session, world } = run;
+  const { key, hash, bytes } = keyWithReplicas(cluster, () => true);
+  const [other] = keysBeside(cluster, key, 'other', 1);
+  const ballot = { counter: 1000, node: cluster.node('n1').number, generation: 0 };
+  const promise = (name: string): void =>
+    cluster.node(name).replication?.serial.acceptor.prepare(Namespace.key, hash, bytes, ballot, () => {});
+  session.set('n1', key, 'old', LEVEL.all);
+  session.set('n1', other, 'v', LEVEL.all);
+  promise('n3');
+  isolate(run, 'n3');
+  t.is(session.set('n1', key, 'new').error, undefined);
+  for (const name of ['n1', 'n2']) promise(name);
+  for (const name of ['n1', 'n2']) world.reset('n3', name);
+  for (const name of ['n1', 'n2']) meet(run, 'n3', name);
+
+  session.delete('n1', other);
+  t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
+  t.is(session.get('n3', key).value, 'new');
 });

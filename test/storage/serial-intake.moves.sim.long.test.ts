@@ -8,15 +8,21 @@ import { SimReconfiguration } from '../harness/simulator/world/sim-reconfigurati
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('a proposal accepted by one node does not overwrite a write acknowledged by new replicas', (t) => {
+const INITIAL_MEMBERS = ['n1', 'n2', 'n3'];
+
+/** The test drives each reconfiguration itself. */
+function threeMembersAndASpare() {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
-  const initialMembers = ['n1', 'n2', 'n3'];
-  cluster.start(initialMembers);
-  cluster.awaitReady(initialMembers);
-  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
+  cluster.start(INITIAL_MEMBERS);
+  cluster.awaitReady(INITIAL_MEMBERS);
+  for (const name of INITIAL_MEMBERS) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
-  const [session, change] = [new SimSession(cluster), new SimReconfiguration(cluster)];
+  return { world, cluster, session: new SimSession(cluster), change: new SimReconfiguration(cluster) };
+}
+
+test('a proposal accepted by one node does not overwrite a write acknowledged by new replicas', (t) => {
+  const { world, cluster, session, change } = threeMembersAndASpare();
   const key = keyWithReplicas(cluster, ([first]) => first === 'n3');
   const client = session.to('n3');
 
@@ -86,14 +92,7 @@ test('a proposal accepted by two of five replicas does not count as chosen once 
 });
 
 test('a new replica that has made a promise gets the plain value under the promises of the old ones', (t) => {
-  const world = new SimWorld(1);
-  const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
-  const initialMembers = ['n1', 'n2', 'n3'];
-  cluster.start(initialMembers);
-  cluster.awaitReady(initialMembers);
-  for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
-  cluster.start(['n4']);
-  const [session, change] = [new SimSession(cluster), new SimReconfiguration(cluster)];
+  const { cluster, session, change } = threeMembersAndASpare();
   const key = keyWithReplicas(cluster, () => true);
   t.is(session.set('n1', key.key, 'acknowledged', LEVEL.all).error, undefined);
 
@@ -101,7 +100,7 @@ test('a new replica that has made a promise gets the plain value under the promi
   const ballot = { counter: 1000, node: cluster.node('n1').number, generation: 0 };
   const promise = (name: string): void =>
     cluster.node(name).replication?.serial.acceptor.prepare(Namespace.key, key.hash, key.bytes, ballot, () => {});
-  for (const name of initialMembers) promise(name);
+  for (const name of INITIAL_MEMBERS) promise(name);
   change.begin('n1', [change.joinOf('n4'), change.leaveOf('n1')], ['n4']);
   promise('n4');
   t.deepEqual(

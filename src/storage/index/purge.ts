@@ -66,6 +66,8 @@ export interface LocalPurgeLimits {
   readonly pendingLsn: number;
 }
 
+export type IndexedKeyCallback = (hash: number, segment: Segment, offset: number) => void;
+
 export interface Survey {
   /** The anti-entropy digests of the requested hash buckets. */
   readonly table: Int32Array;
@@ -90,6 +92,7 @@ export class PartitionPurgeSurvey implements Survey {
   forgotten = 0;
   cutoffMs: number;
   readonly #isWatched: (segment: Segment, offset: number) => boolean;
+  readonly #onBarePromise: IndexedKeyCallback;
   readonly #request: PurgeSurveyRequest;
   readonly #bounds: LocalPurgeLimits;
   readonly #removals: CounterRemovals;
@@ -100,9 +103,11 @@ export class PartitionPurgeSurvey implements Survey {
     request: PurgeSurveyRequest,
     bounds: LocalPurgeLimits,
     isWatched: (segment: Segment, offset: number) => boolean,
+    onBarePromise: IndexedKeyCallback,
   ) {
     this.cutoffMs = bounds.cutoffMs;
     this.#isWatched = isWatched;
+    this.#onBarePromise = onBarePromise;
     this.#request = request;
     this.#bounds = bounds;
     this.#removals = removals;
@@ -137,7 +142,8 @@ export class PartitionPurgeSurvey implements Survey {
     const isSerial = isPaxosRecordKind(kind);
     const operationsAt = isSerial ? readSerialHead(SCRATCH_SERIAL_HEAD, view, offset) : 0;
     const top = isSerial ? SCRATCH_SERIAL_HEAD.nextCounter - 1 : recordCounter(view, offset);
-    if (isSerial && (top >= counter || SCRATCH_SERIAL_HEAD.acceptedCounter === 0)) this.#digestUnderlyingVersion(hash);
+    if (isSerial && (top >= counter || SCRATCH_SERIAL_HEAD.acceptedCounter === 0))
+      this.#digestUnderlyingVersion(hash, segment, offset);
     else if (top < counter) xorVersionIntoDigest(this.table, 0, hash, kind, view, offset);
     if (top >= counter) return;
     // The cutoff never falls, so after a clock error it may cover a value that has not expired.
@@ -172,7 +178,7 @@ export class PartitionPurgeSurvey implements Survey {
    * proposal made without Prepare. Paxos rounds rank such states by that version, so a replica's purge watermark may
    * pass the version only if the replica has seen it.
    */
-  #digestUnderlyingVersion(hash: number): void {
+  #digestUnderlyingVersion(hash: number, segment: Segment, offset: number): void {
     const isBare = SCRATCH_SERIAL_HEAD.acceptedCounter === 0;
     const content = isBare ? SCRATCH_SERIAL_HEAD.content : SCRATCH_SERIAL_HEAD.baseContent;
     const counter = isBare ? SCRATCH_SERIAL_HEAD.stampCounter : SCRATCH_SERIAL_HEAD.baseCounter;
@@ -190,6 +196,8 @@ export class PartitionPurgeSurvey implements Survey {
       0,
     );
     xorVersionIntoDigest(this.table, 0, hash, kind, SCRATCH_RECORD_HEADER, 0);
+    // Anti-entropy does not see that version. If the replicas differ in it, no purge is agreed until a round has settled the key.
+    if (isBare) this.#onBarePromise(hash, segment, offset);
   }
 }
 

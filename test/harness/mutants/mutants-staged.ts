@@ -43,6 +43,22 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     replace: 'undefined',
   },
   {
+    name: 'bare-promise-holds-up-purges',
+    why: 'Promises of a dead proposer hide that the replicas differ in the plain version of a key, so its partition is never purged.',
+    test: 'test/replicas/purger.sim.long.test.ts',
+    file: 'dist/src/storage/index/purge.js',
+    find: 'this.#onBarePromise(hash, segment, offset)',
+    replace: 'undefined',
+  },
+  {
+    name: 'quiet-log-keeps-oversized-segment',
+    why: 'After most data is deleted, a quiet node keeps the memory and the files that it had sized for all of it.',
+    test: 'test/storage/compactor.pace.long.test.ts',
+    file: 'dist/src/storage/compaction/compactor.js',
+    find: 'log.rollOverIfOversized();',
+    replace: ';',
+  },
+  {
     name: 'slow-read-leaves-every-node',
     why: 'A client abandons a slow read at each node in turn.',
     test: 'test/client/retry.test.ts',
