@@ -27,7 +27,7 @@ export interface LaggingKey {
 /**
  * Keys that are out of date here because a Paxos promise made this node refuse a newer state. Normally the proposer's
  * Accept ends that in milliseconds. If the proposer died, only a round with a higher ballot can update this replica
- * (docs/design/serial-keys.md#replicas-that-lag). Kept in memory only, since anti-entropy finds them again.
+ * (docs/design/serial-keys.md#replicas-that-lag). Kept in memory only, since anti-entropy or a purge survey finds them again.
  */
 export class LaggingKeys {
   readonly #states: SerialStates;
@@ -45,7 +45,7 @@ export class LaggingKeys {
 
   /**
    * Marks a key as out of date here, because a peer's newer state was refused. Does nothing if the list is full;
-   * anti-entropy finds the key again.
+   * anti-entropy or a purge survey finds the key again.
    */
   markLagging(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: VersionIdentity): void {
     const lagging = { namespace, key: key.slice(), hash, refused: { accepted, stamp, content } };

@@ -94,7 +94,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'A purge survey omits the plain version that underlies a promise or an opening.',
     workload: 'counterexamples',
     file: SURVEY,
-    find: 'this.#digestUnderlyingVersion(hash);',
+    find: 'this.#digestUnderlyingVersion(hash, segment, offset);',
     replace: ';',
   },
   {
