@@ -20,8 +20,10 @@ test('after half a million counters have expired, and as many are deleted, nine 
   const forHalf = (call: (number: number) => Promise<unknown>): Promise<unknown> =>
     Promise.all(
       Array.from({ length: CALLERS }, async (_, first) => {
-        for (let number = first; number < COUNTERS / 2; number += CALLERS)
-          await (first === 0 ? t.notThrowsAsync(call(number)) : call(number));
+        for (let number = first; number < COUNTERS / 2; number += CALLERS) {
+          await call(number);
+          if (first === 0) t.pass();
+        }
       }),
     );
   const [empty, beganMs] = [await sizes(), Date.now()];
