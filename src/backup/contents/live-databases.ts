@@ -1,5 +1,5 @@
 import { MemDbError } from '@memdb/client';
-import { byteText, capabilitiesOf } from '@memdb/protocol';
+import { byteText } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import { decodeRoot } from '../../collections/collection.js';
 import type { KeyEntry } from '../../migrate/entry.js';
@@ -7,7 +7,6 @@ import { openRoot } from '../../migrate/root-elements.js';
 import { clusterNowMs } from '../../migrate/target/cluster-clock.js';
 import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { RootCopies, type RootCopy } from '../../migrate/target/root-copies.js';
-import { topologyOf } from '../cluster-snapshot.js';
 import { DatabaseSnapshot } from './database-snapshot.js';
 import { RestorePart } from './restore-part.js';
 
@@ -25,8 +24,6 @@ export class LiveDatabases {
 
   /** Returns a function that lists the keys with the prefix, or why the database can only be read key by key. */
   async copy(database: number): Promise<(() => Iterable<KeyEntry>) | string> {
-    if (!capabilitiesOf(topologyOf(this.#options.client).format).databaseSnapshots)
-      return 'the cluster is not upgraded to format 9 yet';
     let copy: RootCopy;
     try {
       copy = await this.#copies.copy({ database });

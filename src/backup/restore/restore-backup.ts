@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { capabilitiesOf, type WireSetting } from '@memdb/protocol';
+import type { WireSetting } from '@memdb/protocol';
 import { databaseLimitsOf } from '../../config/cluster-settings.js';
 import type { StoreEntry } from '../../migrate/entry.js';
 import { raiseStamps, restoreMarginOf } from '../../migrate/target/raise-stamps.js';
@@ -14,7 +14,6 @@ import { readClusterClock } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { BackupManifest } from '../backup-manifest.js';
-import { topologyOf } from '../cluster-snapshot.js';
 import { BackupContents, type BackupCounts, type ContentsOptions } from '../contents/backup-contents.js';
 import { type ApplicationPart, type PartOptions, RestorePart } from '../contents/restore-part.js';
 import type { LocalBackup } from '../local-backup.js';
@@ -200,10 +199,6 @@ async function planRestore(
   const limits = options.allowsLoss ? undefined : options.limits;
   const demand = (await Room.read(options)).newDemand();
   const examine = (entry: StoreEntry): void => {
-    if (entry.kind === 'space' && !capabilitiesOf(topologyOf(client).format).spaces) {
-      const message = `nothing is restored, because the backup has the space ${showValue(entry.key)}, and spaces need cluster format 9. Upgrade all nodes first`;
-      throw new CliError('not-supported', ExitCode.failed, message);
-    }
     requireWithin(limits, entry, part);
     demand.add(entry);
   };
