@@ -4,7 +4,11 @@ import { Room } from '../../src/migrate/target/room.js';
 test('data must fit the memory of a machine, also without a configured limit', async (t) => {
   const nodes = [{ number: 1, uuid: '00000000-0000-4000-8000-000000000001' }];
   const admin = {
-    status: async () => ({ number: 1, limits: [{ name: 'machine', unit: 'bytes', used: 0, max: 1000 }] }),
+    status: async () => ({
+      number: 1,
+      databases: [],
+      limits: [{ name: 'machine', unit: 'bytes', used: 0, max: 1000 }],
+    }),
     topology: async () => ({ nodes, partitions: 1, replicas: 1, owners: [1], hashSeed: 0, settings: [] }),
   };
   const room = await Room.read({ client: { admin } } as never);

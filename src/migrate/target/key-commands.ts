@@ -85,8 +85,7 @@ export class KeyCommands {
   /** Like an indivisible `write`, for a string that the policy `lru` may evict as if a plain write had made it. */
   async writeString(key: Uint8Array, commands: readonly KeyCommand[]): Promise<RespValue[]> {
     const replies = await this.attempt(key, [...withKey(key, commands), [PLAIN_WRITE_MARK]], true, true);
-    // A node of an older release answers the mark with an error.
-    return orThrow(replies.slice(0, -1));
+    return orThrow(replies).slice(0, -1);
   }
 
   /** Like `read` and `write`, for commands of the atomic database that name their keys themselves, or have none. */

@@ -54,13 +54,13 @@ export const FITS_AS_IT_IS: Fit = { unchanged: new Set(), prepare: async () => {
 /** By how much of its demand a store grows. The default is 1. */
 type NewShares = ReadonlyMap<StoreDemand, number>;
 
-/** The fields of a node's status that concern its room. Older releases lack some. */
+/** The fields of a node's status that concern its room. */
 interface NodeRoom {
   readonly number: number;
-  readonly limits?: readonly LimitReport[];
-  readonly databases?: readonly DatabaseReport[];
+  readonly limits: readonly LimitReport[];
+  readonly databases: readonly DatabaseReport[];
   readonly evictions?: Readonly<Record<number, number>>;
-  readonly sizeLimits?: SizeLimits;
+  readonly sizeLimits: SizeLimits;
   readonly applications?: ApplicationRoom;
   readonly ownApplication?: ApplicationRoom;
 }
@@ -89,7 +89,7 @@ export class Room {
     this.topology = topology;
     this.#nodes = nodes;
     this.#databases = new Map(
-      summarizeDatabases(nodes.flatMap(({ databases = [] }) => databases)).map((one) => [one.database, one]),
+      summarizeDatabases(nodes.flatMap(({ databases }) => databases)).map((one) => [one.database, one]),
     );
     this.#options = options;
   }
@@ -110,7 +110,7 @@ export class Room {
 
   /** Whether an operator has limited the memory or the keys of a node, or of a database. */
   get isLimited(): boolean {
-    const names = this.#nodes.flatMap(({ limits = [] }) => limits.map(({ name }) => name));
+    const names = this.#nodes.flatMap(({ limits }) => limits.map(({ name }) => name));
     return (
       names.some((name) => /^(max_memory|max_entries|container)$/.test(name)) ||
       databaseLimitsOf(this.topology.settings).size + this.#applications.all.length > 0
@@ -190,7 +190,7 @@ export class Room {
   async losses(databases: readonly number[], replaced: ReadonlyMap<number, number> = new Map()): Promise<string[]> {
     const limits = [...databaseLimitsOf((await readTopology(this.#options)).settings).values()];
     const hasCache = limits.some(evicts) || this.#applications.all.some(({ eviction }) => eviction !== 'noeviction');
-    if (!hasCache && !this.#nodes.some((node) => node.limits?.some((limit) => limit.evicts))) return [];
+    if (!hasCache && !this.#nodes.some((node) => node.limits.some((limit) => limit.evicts))) return [];
     await this.#options.pause(EVICTION_DELAY_MS);
     const later = await Room.read(this.#options);
     const losses: string[] = [];
@@ -259,7 +259,7 @@ export class Room {
   }
 
   get #keyBytesMax(): number {
-    return Math.min(...this.#nodes.map(({ sizeLimits }) => sizeLimits?.keyBytes ?? Number.POSITIVE_INFINITY));
+    return Math.min(...this.#nodes.map(({ sizeLimits }) => sizeLimits.keyBytes));
   }
 
   /** Names the first limit that the demand exceeds. */
@@ -288,7 +288,7 @@ export class Room {
     newShares: NewShares,
     databaseLimits: ReadonlyMap<number, DatabaseLimit>,
   ): string | undefined {
-    const { number, limits = [], databases = [] } = node;
+    const { number, limits, databases } = node;
     const { nodes } = this.topology;
     const uuid = nodes.find((one) => one.number === number)?.uuid ?? '';
     const { owners, replicas } = this.topology.pending ?? this.topology;

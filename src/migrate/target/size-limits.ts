@@ -6,10 +6,10 @@ import { bytesOfElement, type CollectionPart, type Element } from '../collection
 import type { KeyEntry, StoreEntry } from '../entry.js';
 import { withRetries } from './attempt.js';
 
-/** The limits of some node of the cluster. Undefined if it runs a release that does not tell them. */
-export async function readSizeLimits(client: Client, timeoutMs: number): Promise<SizeLimits | undefined> {
+/** The limits of some node of the cluster. */
+export async function readSizeLimits(client: Client, timeoutMs: number): Promise<SizeLimits> {
   const { sizeLimits } = await withRetries(() => client.admin.status(undefined, { timeoutMs }));
-  return sizeLimits as SizeLimits | undefined;
+  return sizeLimits as SizeLimits;
 }
 
 /** Says which setting keeps a cluster from storing the entry; undefined if none does. */

@@ -1,4 +1,4 @@
-import { capabilitiesOf, type ScannedKey, ScannedKind, type ScanPlace } from '@memdb/protocol';
+import { type ScannedKey, ScannedKind, type ScanPlace } from '@memdb/protocol';
 import { withRetries } from './attempt.js';
 import type { ReadOptions } from './read-options.js';
 
@@ -11,9 +11,8 @@ export async function* pagesOfValues(
   wantsValues: boolean,
 ): AsyncGenerator<readonly ScannedKey[], void, undefined> {
   const options = { prefix, timeoutMs };
-  const hasValues = wantsValues && capabilitiesOf(client.topology?.format ?? 0).valueScans;
   const readPage = async (place: ScanPlace | undefined) => {
-    if (hasValues) return client.admin.valuePage(place, options);
+    if (wantsValues) return client.admin.valuePage(place, options);
     const { keys, next } = await client.keysPage(place, options);
     return { keys: keys.map((key) => ({ key, kind: ScannedKind.unread, value: NO_BYTES, expiresAtMs: 0 })), next };
   };
