@@ -18,7 +18,7 @@ import type { Client } from '@memdb/client';
 import { Redis } from 'ioredis';
 import { Child } from '../../../bench/servers/child.js';
 import { newKey, writeKeysFile } from '../../../bench/servers/keys-file.js';
-import { COUNTERS, type Expected, LEDGERS, STRINGS } from './stored-data.js';
+import { COUNTERS, describeSpaces, type Expected, LEDGERS, STRINGS } from './stored-data.js';
 
 const [program, library, archive] = process.argv.slice(2, 5).map((path) => resolve(path));
 const isConverting = archive.includes('converting');
@@ -86,7 +86,7 @@ async function loggedBytes(): Promise<number> {
 
 /** Writes collections and atomic databases, and returns what the release answers to reads of them. */
 async function writeCollections(): Promise<Expected['replies']> {
-  const url = memdb('redis-url', '--config', 'n1.toml').trim();
+  const url = memdb('redis-url', '--config', 'n1.toml', '--database', '0').replace(/\/0\s*$/, '');
   const replies: Expected['replies'] = [];
   for (const db of [0, 16]) {
     const redis = new Redis(url, { db, protocol: 2 });
@@ -111,6 +111,22 @@ async function writeCollections(): Promise<Expected['replies']> {
   return replies;
 }
 
+/** A space that is only a root, one with pages and deletions, and one that expires. */
+async function writeSpaces(): Promise<unknown> {
+  const [small, large, trial] = ['small', 'large', 'trial'].map((name) => db.space(`space:${name}`));
+  await large.setMany(range(1500).map((at) => [`key:${at}`, `of key:${at}`]));
+  await large.deleteMany(range(200).map((at) => `key:${7 * at}`));
+  await large.setMany([300, 65_000].map((length) => [`long:${length}`, 'x'.repeat(length)]));
+  await large.hash('hash').setMany(range(600).map((at) => [`f${at}`, `${at}`]));
+  await large.list('list').pushLast(['a', 'b', 'c']);
+  for (const space of [small, large, trial]) {
+    await space.set('expiring', 'later', { ttlMs: YEARS_MS });
+    await space.set('plan', 'free');
+  }
+  await trial.expire({ ttlMs: 2 * YEARS_MS });
+  return describeSpaces(db);
+}
+
 const keys = ['client', 'node', 'admin'].map((role) => newKey(role, role, secretOf(role)));
 writeKeysFile(join(directory, 'keys.toml'), keys);
 for (const number of [1, 2, 3]) start(number, isConverting ? 'format = 4' : '');
@@ -127,6 +143,7 @@ for (const [key, value] of STRINGS) {
 await db.counter('plain').add(COUNTERS.plain, { consistency: 'all' });
 await db.counter('serial').add(COUNTERS.serial, { consistency: 'serial' });
 const replies = hasCollections ? await writeCollections() : [];
+const spaces = 'space' in db ? await writeSpaces() : undefined;
 const acknowledged = LEDGERS.map(() => 0);
 if (!isConverting) {
   if (/^ +export /m.test(memdb('--help'))) writeFileSync(join(directory, 'export.jsonl'), memdb('export'));
@@ -147,7 +164,7 @@ if (!isConverting) {
   while ((await loggedBytes()) < before + 100_000) await setTimeout(1);
 }
 await killAll();
-const expected: Expected = { madeAtMs: Date.now(), replies, acknowledged };
+const expected: Expected = { madeAtMs: Date.now(), replies, acknowledged, spaces };
 writeFileSync(join(directory, 'expected.json'), JSON.stringify(expected));
 const leftOut = ['--exclude=LOCK*', '--exclude=*.toml', '--owner=0', '--group=0', '--numeric-owner'];
 const tar = execFileSync('tar', ['-c', ...leftOut, '.'], { cwd: directory, maxBuffer: 2 ** 28 });

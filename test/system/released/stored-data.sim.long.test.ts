@@ -17,7 +17,7 @@ import { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../../harness/simulator/world/sim-world.js';
 import { SEED } from '../../harness/support/seed.js';
 import { TEST_KEYS } from '../../harness/support/test-keys.js';
-import { COUNTERS, LEDGERS, STRINGS, StoredData, storedReleases } from './stored-data.js';
+import { COUNTERS, describeSpaces, LEDGERS, STRINGS, StoredData, storedReleases } from './stored-data.js';
 
 const SIZES = { partitions: 8, segmentBytes: 2 ** 20, valueBytesMax: 65_536, awaits: true };
 const ADMIN = { key: TEST_KEYS.admin, role: 'admin' } as const;
@@ -37,6 +37,7 @@ async function checkContents(t: ExecutionContext, db: Client, { expected }: Stor
     );
   }
   t.deepEqual([await db.counter('plain').get(), await db.counter('serial').get()], [COUNTERS.plain, COUNTERS.serial]);
+  t.deepEqual(await describeSpaces(db), expected.spaces ?? []);
   for (const [database, line, reply] of expected.replies) {
     const words = line.split(' ').map(textBytes);
     const { replies } = await db.relayCommands(database === 0 ? words[1] : databaseKeyPrefix(database), [words], false);

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
+import type { Client } from '@memdb/client';
 import type { Disk } from '../../../src/ports/disk.js';
 import { repository, temporaryDirectory } from '../e2e/memdb-process.js';
 import type { Teardown } from '../e2e/teardown.js';
@@ -26,6 +27,21 @@ export interface Expected {
   readonly replies: [database: number, command: string, reply: unknown][];
   /** For each of `LEDGERS`, the last number that was acknowledged. */
   readonly acknowledged: readonly number[];
+  /** What the release has returned for `describeSpaces`, if it has spaces. */
+  readonly spaces?: unknown;
+}
+
+/** All that the spaces hold, as JSON has it. */
+export async function describeSpaces(db: Client): Promise<unknown> {
+  const spaces = [];
+  for await (const name of db.spaces()) {
+    const space = db.space(name);
+    const rows = await Array.fromAsync(space.range(), ({ key, value }) => [key, value]);
+    const { expiresAt } = await space.getVersion('expiring');
+    const [fields, items] = [await space.hash('hash').getAll(), await space.list('list').range(0, -1)];
+    spaces.push([name, (await space.size()).keys, await space.expiresAt(), rows, expiresAt, [...fields], items]);
+  }
+  return JSON.parse(JSON.stringify(spaces));
 }
 
 const FOLDER: string = join(repository, 'test/system/released');
