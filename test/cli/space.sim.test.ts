@@ -36,8 +36,51 @@ staged('the commands for keys work in a space, and show it in the main store', {
     /^0 deleted 1 key with the prefix "se" in the space "acme"/,
   );
   t.deepEqual(await all(db.space('acme').keys()), ['acme']);
-  t.regex(await run('delete --prefix ac --yes'), /^0 deleted 1 key/);
+  t.regex(await run('delete --prefix ac --yes'), /^0 deleted 1 space with 1 key, with the prefix "ac"/);
   t.deepEqual(await all(db.keys()), []);
+});
+
+staged('a deletion by prefix counts the spaces, and the keys in them', {}, async (t, stage) => {
+  const { db, memdb } = await application(stage, 'shop');
+  await db.space('t:a').setMany(Array.from({ length: 1200 }, (_, at) => [`order:${at}`, 'tea'] as const));
+  for (const name of ['t:b', 'u']) await db.space(name).set('plan', 'pro');
+  await db.set('t:plain', 'v');
+  await db.hash('t:cart').set('tea', '2');
+  const figures = `2 keys and 2 spaces with 1,201 keys, with the prefix "t:" in shop's main store`;
+  const words = ['delete', '--prefix', 't:'];
+  t.like(await memdb([...words, '--dry-run']), { code: 0, text: `${figures}; nothing was deleted\n` });
+  t.like(JSON.parse((await memdb([...words, '--dry-run', '--json'])).text), {
+    counted: 4,
+    deleted: 0,
+    spaces: 2,
+    keysInSpaces: 1201,
+  });
+  // The result tells what was deleted, which need not be what was counted.
+  const readLine = () =>
+    db
+      .space('t:b')
+      .set('seats', '5')
+      .then(() => 'y');
+  t.like(await memdb(words, { inputIsTerminal: true, readLine }), {
+    code: 0,
+    text: `Delete ${figures}? [y/N] deleted ${figures.replace('1,201', '1,202')}\n`,
+  });
+  t.deepEqual(await all(db.keys()), ['u']);
+});
+
+staged('an empty prefix is refused with advice for the place that the command names', {}, async (t, stage) => {
+  const { db, memdb } = await application(stage, 'shop');
+  const advice = async (...place: string[]): Promise<string> => {
+    const { code, text } = await memdb(['delete', '--prefix', '', '--yes', ...place]);
+    t.is(code, 2);
+    return text.trim();
+  };
+  for (const store of [db, db.atomic(0), db.atomic(1)]) await store.set('k', 'v');
+  t.notRegex(await advice(), /FLUSHDB/);
+  t.regex(await advice('--space', 'acme'), /the space "acme".*memdb space drop --app shop/);
+  const flush = (await advice('--database', '1')).split('run memdb ')[1].split(' ');
+  t.like(await memdb(flush), { code: 0 });
+  t.deepEqual([await db.get('k'), await db.atomic(0).get('k'), await db.atomic(1).get('k')], ['v', 'v', undefined]);
 });
 
 staged('memdb space lists, sizes, expires and drops spaces', {}, async (t, stage) => {

@@ -14,7 +14,7 @@ async function count(rangeMs: number) {
   async function* rangeBytes({ start, end, limit }: { start: Uint8Array; end: Uint8Array; limit: number }) {
     ranges++;
     for (const name of NAMES.filter((one) => one >= byteText(start) && one < byteText(end)).slice(0, limit))
-      yield { key: textBytes(name) };
+      yield { key: textBytes(name), collection: /^c:1000[01]/.test(name) ? 'space' : undefined };
   }
   const world = { monotonicMs: () => ranges * rangeMs };
   const counts = await countFolders({ rangeBytes } as never, new Uint8Array(0), Object.keys(SIZES).reverse(), world);
@@ -23,7 +23,10 @@ async function count(rangeMs: number) {
 
 test('the folders of a level are counted exactly up to a thousand keys, several by one range', async (t) => {
   const exact = Object.fromEntries(Object.entries(SIZES).map(([folder, keys]) => [folder, { keys }]));
-  t.deepEqual(await count(0), { counts: { ...exact, 'e:': { keys: 1000, hasMoreKeys: true } }, ranges: 5 });
+  t.deepEqual(await count(0), {
+    counts: { ...exact, 'c:': { keys: 5, spaces: 2 }, 'e:': { keys: 1000, hasMoreKeys: true } },
+    ranges: 5,
+  });
 });
 
 test('folders for which no time is left get no count', async (t) => {

@@ -69,6 +69,14 @@ export function showNumberOf(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }
 
+/** Such as "2 keys and 301 spaces with 4,402 keys". Each space is also one of the `keys`. */
+export function showKeysAndSpaces(keys: number, spaces = 0, keysInSpaces?: number): string {
+  const plain = showNumberOf(keys - spaces, 'key');
+  if (spaces === 0) return plain;
+  const inside = keysInSpaces === undefined ? '' : ` with ${showNumberOf(keysInSpaces, 'key')}`;
+  return `${keys === spaces ? '' : `${plain} and `}${showNumberOf(spaces, 'space')}${inside}`;
+}
+
 /** Shows stored text as it is, but escapes control characters, including those that reverse the writing direction. */
 export function showText(text: string): string {
   return text.replace(/(?!\n|\t)[\p{Cc}\p{Bidi_Control}]/gu, (character) => {

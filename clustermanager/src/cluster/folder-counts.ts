@@ -7,7 +7,9 @@ const COUNTED_KEYS_MAX = 1000;
 const COUNTING_MS_MAX = 100;
 
 export interface FolderCount {
+  /** Each space is one of them. */
   readonly keys: number;
+  readonly spaces?: number;
   readonly hasMoreKeys?: true;
 }
 
@@ -29,16 +31,26 @@ export async function countFolders(
     // A folder ends with its delimiter, which is text, and so its last byte is below 0xff.
     const end = last.slice(0, -1) + String.fromCharCode(last.charCodeAt(last.length - 1) + 1);
     const bounds = { prefix, start: textBytes(first), end: textBytes(end) };
-    const names: string[] = [];
-    for await (const { key } of store.rangeBytes({ ...bounds, values: false, limit: COUNTED_KEYS_MAX + 1 }))
-      names.push(byteText(key));
-    const stop = names[COUNTED_KEYS_MAX];
+    const rows: Row[] = [];
+    for await (const { key, collection } of store.rangeBytes({ ...bounds, values: false, limit: COUNTED_KEYS_MAX + 1 }))
+      rows.push({ name: byteText(key), isSpace: collection === 'space' });
+    const stop = rows[COUNTED_KEYS_MAX]?.name;
     for (const folder of left) {
       if (stop === undefined || (folder < stop && !stop.startsWith(folder)))
-        counts.set(folder, { keys: names.filter((name) => name.startsWith(folder)).length });
+        counts.set(folder, countOf(rows.filter(({ name }) => name.startsWith(folder))));
     }
-    if (!counts.has(first)) counts.set(first, { keys: COUNTED_KEYS_MAX, hasMoreKeys: true });
+    if (!counts.has(first)) counts.set(first, { ...countOf(rows.slice(0, COUNTED_KEYS_MAX)), hasMoreKeys: true });
     left = left.filter((folder) => !counts.has(folder));
   }
   return counts;
+}
+
+interface Row {
+  readonly name: string;
+  readonly isSpace: boolean;
+}
+
+function countOf(rows: readonly Row[]): FolderCount {
+  const spaces = rows.filter(({ isSpace }) => isSpace).length;
+  return { keys: rows.length, ...(spaces > 0 && { spaces }) };
 }

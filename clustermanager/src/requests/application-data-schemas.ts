@@ -24,7 +24,12 @@ export const treeLevelSchema = z
     rows: z
       .array(
         keyFactsSchema.partial({ bytes: true, expiresAt: true }).extend({
-          keys: z.number().int().optional().describe('of a folder that was counted, at any depth'),
+          keys: z
+            .number()
+            .int()
+            .optional()
+            .describe('of a folder that was counted, at any depth, with each space as one'),
+          spaces: z.number().int().optional().describe('how many of those are spaces, if any'),
           hasMoreKeys: z.literal(true).optional().describe('the count has stopped there'),
         }),
       )

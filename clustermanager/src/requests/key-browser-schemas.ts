@@ -66,7 +66,9 @@ export const keyListSchema = z
   .openapi('KeyList');
 
 export const prefixStepSchema = z.object({
-  keys: z.number().int().describe('in this step'),
+  keys: z.number().int().describe('in this step, with each space as one'),
+  spaces: z.number().int().describe('how many of those are spaces'),
+  keysInSpaces: z.number().int().describe('the keys inside those spaces'),
   hasLocks: z.literal(true).optional().describe('in the first step of a count: a held lock has the prefix'),
   cursor: nextCursor,
 });

@@ -2,7 +2,8 @@ import { checkDeletedParts, deleteKey, deleteKeys } from '@memdb/client/tools';
 import { byteText } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { withRetries } from '../../migrate/target/attempt.js';
-import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
+import { keyPages } from '../../migrate/target/scan-database.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, callOptions, withClient } from '../cluster/connection.js';
 import { noteKeyElsewhere, noteKeysElsewhere } from '../cluster/other-places.js';
 import { Place, type PlaceOptions } from '../cluster/place.js';
@@ -24,14 +25,12 @@ export function registerDelete(program: Command, context: CliContext): void {
     .description('delete a key, or all keys with a prefix after a count and a confirmation')
     .argument('[key]')
     .option('--prefix <text>', 'all keys that begin so, and all such spaces')
-    .option('--dry-run', 'with --prefix: only count the keys')
+    .option('--dry-run', 'with --prefix: only count the keys and spaces')
     .option('--yes', 'with --prefix: do not ask');
   addDataOptions(addKeyspaceOptions(command), { consistency: 'quorum' }).action(
     async (key: string | undefined, options: DeleteOptions) => {
       const { prefix, database } = options;
       if ((key === undefined) === (prefix === undefined)) command.error('error: delete takes either KEY or --prefix');
-      if (prefix === '')
-        command.error('error: the prefix is empty; to delete all keys, run memdb redis FLUSHDB, or memdb space drop');
       if (key !== undefined && options.dryRun === true) command.error('error: --dry-run needs --prefix');
       await withClient(context, options, async (client) => {
         const place = await Place.of(client, database, options.space);
@@ -49,37 +48,69 @@ export function registerDelete(program: Command, context: CliContext): void {
   );
 }
 
+/** How to delete all that a place holds, which `--prefix` refuses to do. */
+function adviceToEmpty(place: Place): string {
+  const app = place.application === undefined ? '' : ` --app ${place.application}`;
+  if (place.space !== undefined) return `To delete ${place.text} with all its keys, use memdb space drop${app}`;
+  if (place.isMainStore)
+    return `Delete the keys of ${place.text} by their prefixes, which memdb usage${app} lists. memdb app remove ${place.application} deletes both its stores`;
+  return `To delete all keys of ${place.text}, run memdb redis${app} --database ${place.number} FLUSHDB`;
+}
+
+/** What a deletion has found or deleted. A space is one of the `names`. */
+class Tally {
+  names = 0;
+  spaces = 0;
+  keysInSpaces = 0;
+
+  add(names: number, spaceSizes: readonly number[] = []): void {
+    this.names += names;
+    this.spaces += spaceSizes.length;
+    for (const size of spaceSizes) this.keysInSpaces += size;
+  }
+
+  /** Such as "2 keys and 301 spaces with 4,402 keys". */
+  get text(): string {
+    const say = (count: number, noun: string): string =>
+      `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
+    const keys = say(this.names - this.spaces, 'key');
+    if (this.spaces === 0) return keys;
+    const spaces = `${say(this.spaces, 'space')} with ${say(this.keysInSpaces, 'key')}`;
+    return this.names === this.spaces ? spaces : `${keys} and ${spaces}`;
+  }
+}
+
 async function deletePrefix(place: Place, prefix: string, options: DeleteOptions, context: CliContext): Promise<void> {
+  if (prefix === '') throw new CliError('usage', ExitCode.usage, `the prefix is empty. ${adviceToEmpty(place)}`);
   const { database = 0, timeout = TIMEOUT_MS, dryRun = false, yes = false } = options;
   const { client } = place;
-  const pages = (): AsyncIterable<readonly Uint8Array[]> => pagesOfDatabase(client, place, prefix, timeout);
+  const pages = () => keyPages(client, place, prefix, { timeoutMs: timeout, sizesSpaces: true });
   const progress = makeProgressPrinter(context);
-  const keysText = (count: number): string =>
-    `${count} ${count === 1 ? 'key' : 'keys'} with the prefix ${JSON.stringify(prefix)} in ${place.text}`;
+  const describe = ({ text, spaces }: Tally): string =>
+    `${text}${spaces === 0 ? '' : ','} with the prefix ${JSON.stringify(prefix)} in ${place.text}`;
   const checkKey = checkDeletedParts({ prefix: byteText(Buffer.from(prefix)), ends: [] });
-  let counted = 0;
-  for await (const names of pages()) {
+  const [counted, deleted] = [new Tally(), new Tally()];
+  for await (const { names, spaceSizes } of pages()) {
     for (const name of names) checkKey?.(byteText(name));
-    counted += names.length;
-    progress(`counted ${counted} keys so far`);
+    counted.add(names.length, spaceSizes);
+    progress(`counted ${counted.text} so far`);
   }
-  const elsewhere = (counted === 0 || place.isMainStore) && (await noteKeysElsewhere(context, place, prefix));
-  if (dryRun || counted === 0) {
+  const elsewhere = (counted.names === 0 || place.isMainStore) && (await noteKeysElsewhere(context, place, prefix));
+  const report = ({ spaces, keysInSpaces }: Tally, text: string): void =>
     context.report.result(
-      { prefix, database, counted, deleted: 0, ...elsewhere },
-      `${keysText(counted)}; nothing was deleted\n`,
+      { prefix, database, counted: counted.names, deleted: deleted.names, spaces, keysInSpaces, ...elsewhere },
+      `${text}\n`,
     );
-    return;
-  }
-  await confirm(`Delete ${keysText(counted)}?`, yes, context);
+  if (dryRun || counted.names === 0) return report(counted, `${describe(counted)}; nothing was deleted`);
+  await confirm(`Delete ${describe(counted)}?`, yes, context);
   context.mayWrite = true;
   context.partlyDone = 'Some of the keys may be deleted; run the command again for the others.';
-  let [listed, deleted] = [0, 0];
-  for await (const names of pages()) {
-    deleted += await withRetries(() => deleteKeys(client, place, names, callOptions(options)));
+  let listed = 0;
+  for await (const { names, spaceSizes } of pages()) {
+    deleted.add(await withRetries(() => deleteKeys(client, place, names, callOptions(options))), spaceSizes);
     listed += names.length;
-    progress(`deleted ${deleted} of ${counted} keys`);
+    progress(`deleted ${deleted.text}, of ${counted.text}`);
   }
-  const locks = listed === deleted ? '' : `; held locks stay: ${listed - deleted}`;
-  context.report.result({ prefix, database, counted, deleted, ...elsewhere }, `deleted ${keysText(deleted)}${locks}\n`);
+  const locks = listed === deleted.names ? '' : `; held locks stay: ${listed - deleted.names}`;
+  report(deleted, `deleted ${describe(deleted)}${locks}`);
 }

@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { CommandError, type KeyHolder, readKeyPage } from '@memdb/client/tools';
+import { CommandError, type KeyHolder, type KeyPage, type PageOptions, readKeyPage } from '@memdb/client/tools';
 import { describeDatabase } from '../../model/database-names.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -44,18 +44,26 @@ export async function* pagesOfDatabase(
   prefix: string,
   timeoutMs: number,
 ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  for await (const { names } of keyPages(client, holder, prefix, { timeoutMs })) yield names;
+}
+
+/** The pages of `pagesOfDatabase`, with what `options` ask for besides the names. */
+export async function* keyPages(
+  client: Client,
+  holder: KeyHolder | number,
+  prefix: string,
+  options: PageOptions,
+): AsyncGenerator<KeyPage, void, undefined> {
   const { database, space }: KeyHolder = typeof holder === 'number' ? { database: holder } : holder;
   const range = { database, space, prefix: Buffer.from(prefix) };
   let cursor: string | undefined;
   do {
-    const page = await withRetries(() => readKeyPage(client, range, cursor, { timeoutMs })).catch(
-      async (error: unknown) => {
-        if (!(error instanceof CommandError)) throw error;
-        const name = describeDatabase((await knownApplications(client)).all, database);
-        throw new CliError('database-unreadable', ExitCode.failed, `${name}: ${error.message}`, error);
-      },
-    );
-    yield page.names;
+    const page = await withRetries(() => readKeyPage(client, range, cursor, options)).catch(async (error: unknown) => {
+      if (!(error instanceof CommandError)) throw error;
+      const name = describeDatabase((await knownApplications(client)).all, database);
+      throw new CliError('database-unreadable', ExitCode.failed, `${name}: ${error.message}`, error);
+    });
+    yield page;
     cursor = page.cursor;
   } while (cursor !== undefined);
 }

@@ -266,6 +266,18 @@ inBrowser(
   },
 );
 
+inBrowser('the deletion of a folder counts its spaces, and the keys in them', async (t) => {
+  await shop.db.set('trial:note', 'x');
+  for (const name of ['trial:a', 'trial:b'])
+    await shop.db.space(name).setMany(['plan', 'seats', 'owner'].map((key) => [key, 'x'] as const));
+  await visit(`${SHOP}?prefix=trial`);
+  await shown('1 key and 2 spaces', treeRow('trial:'));
+  await treeName(page, 'trial:').click();
+  await page.keyboard.press('Delete');
+  await confirm('Delete 1 key and 2 spaces with 6 keys');
+  t.deepEqual(await shop.db.space('trial:a').size(), { keys: 0, bytes: 0 });
+});
+
 inBrowser('a search finds each name that the views of the whole cluster list', async (t) => {
   await shop.db.set(keyOf('found', 1), 'x');
   await visit('#/keys');

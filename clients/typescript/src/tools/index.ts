@@ -22,6 +22,7 @@ export {
   encodeScanCursor,
   type KeyPage,
   type KeyRange,
+  type PageOptions,
   readKeyPage,
 } from './key-pages.js';
 export { breakLock, type ClusterLocks, clusterLocks } from './locks.js';

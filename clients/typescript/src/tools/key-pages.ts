@@ -8,6 +8,7 @@ import {
   keyHash,
   MemDbError,
   partitionOfHash,
+  ScannedKind,
   type ScanPlace,
   scanPosition,
   textBytes,
@@ -18,6 +19,7 @@ import type { Space } from '../databases/space.js';
 import type { OperationOptions, WriteOptions } from '../options.js';
 import { holderOf, isAtomic, type KeyHolder, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 import { inParallel } from './in-parallel.js';
+import { describeKeys } from './key-facts.js';
 
 /** The keys of a Redis database or a space that begin with a prefix. */
 export interface KeyRange extends KeyHolder {
@@ -29,11 +31,14 @@ export interface KeyPage {
   readonly names: readonly Uint8Array[];
   /** Where the next page begins; undefined after the last. */
   readonly cursor: string | undefined;
+  /** With `sizesSpaces`: the number of keys in each space among the names. */
+  readonly spaceSizes?: readonly number[];
 }
 
-interface PageOptions extends OperationOptions {
+export interface PageOptions extends OperationOptions {
   /** The most keys that the page may have. */
   readonly limit?: number;
+  readonly sizesSpaces?: boolean;
 }
 
 const ATOMIC_KEYS_PER_PAGE = 1000;
@@ -88,7 +93,7 @@ async function readSpacePage(
   space: Space,
   prefix: Uint8Array,
   cursor: string | undefined,
-  { limit = ATOMIC_KEYS_PER_PAGE, ...options }: PageOptions,
+  { limit = ATOMIC_KEYS_PER_PAGE, sizesSpaces: _, ...options }: PageOptions,
 ): Promise<KeyPage> {
   const range = space.rangeBytes({
     ...options,
@@ -105,15 +110,23 @@ async function readStoredPage(
   client: Client,
   { database, prefix }: KeyRange,
   cursor: string | undefined,
-  { limit = Number.POSITIVE_INFINITY, ...options }: PageOptions,
+  { limit = Number.POSITIVE_INFINITY, sizesSpaces = false, ...options }: PageOptions,
 ): Promise<KeyPage> {
   const place = cursor === undefined ? undefined : decodeScanCursor(cursor);
-  const page = await client.keysPage(place, { ...options, prefix: storedKeyOf({ database, name: prefix }) });
+  const listing = { ...options, prefix: storedKeyOf({ database, name: prefix }) };
+  // A page with values tells the strings from the rest, which spares a request for each of them.
+  const typed = sizesSpaces && database === 0 ? await client.admin.valuePage(place, listing) : undefined;
+  const page = typed ? { ...typed, keys: typed.keys.map(({ key }) => key) } : await client.keysPage(place, listing);
   const keys = page.keys.filter((key) => databaseAt(viewOf(key), 0, key.length) === database);
   const last = keys.length > limit ? keys[limit - 1] : undefined;
   const next = last === undefined ? page.next : await placeAfter(client, last, options);
   const { length } = databaseKeyPrefix(database);
-  return { names: keys.slice(0, limit).map((key) => key.subarray(length)), cursor: next && encodeScanCursor(next) };
+  const listed = keys.slice(0, limit);
+  const named = { names: listed.map((key) => key.subarray(length)), cursor: next && encodeScanCursor(next) };
+  if (typed === undefined) return named;
+  const strings = new Set(typed.keys.filter(({ kind }) => kind === ScannedKind.string).map(({ key }) => key));
+  const facts = await describeKeys(client, 0, [...new Set(listed).difference(strings)], options);
+  return { ...named, spaceSizes: facts.filter(({ type }) => type === 'space').map(({ elements = 0 }) => elements) };
 }
 
 async function placeAfter(client: Client, key: Uint8Array, options: OperationOptions): Promise<ScanPlace> {
@@ -126,7 +139,7 @@ async function readAtomicPage(
   client: Client,
   { database, prefix }: KeyRange,
   cursor: string | undefined,
-  { limit = Number.POSITIVE_INFINITY, ...options }: PageOptions,
+  { limit = Number.POSITIVE_INFINITY, sizesSpaces: _, ...options }: PageOptions,
 ): Promise<KeyPage> {
   if (cursor !== undefined && !/^\d{1,16}$/.test(cursor)) throw badCursorError();
   const pattern = textBytes(`${byteText(prefix).replace(/[\\*?[\]]/g, '\\$&')}*`);

@@ -4,7 +4,7 @@ import { ConfirmDialog } from '../components/confirm-dialog.js';
 import { LockWarning } from '../components/lock-warning.js';
 import { Problem } from '../components/problem.js';
 import type { PrefixStep, Usage } from '../documents.js';
-import { showBytes, showNumberOf } from '../format.js';
+import { showBytes, showKeysAndSpaces } from '../format.js';
 import { showName } from '../key-names.js';
 import { useReport } from '../report.js';
 import { pathOfPrefix, prefixOptions, type Store, storeName, storeOptions } from './store.js';
@@ -15,25 +15,35 @@ interface DeletePrefixProps {
   readonly onClose: () => void;
 }
 
-/** Counts the keys with a prefix, asks for confirmation, and deletes them. Closing it stops after the current step. */
+type Tally = Pick<PrefixStep, 'keys' | 'spaces' | 'keysInSpaces'>;
+
+const NOTHING: Tally = { keys: 0, spaces: 0, keysInSpaces: 0 };
+
+const show = ({ keys, spaces, keysInSpaces }: Tally): string => showKeysAndSpaces(keys, spaces, keysInSpaces);
+
+/** Counts the keys and spaces with a prefix, asks for confirmation, and deletes them. Closing it stops after the current step. */
 export function DeletePrefix({ store, prefix, onClose }: DeletePrefixProps) {
-  const [counted, setCounted] = useState(0);
+  const [counted, setCounted] = useState(NOTHING);
   const [isCounted, setIsCounted] = useState(false);
   const [hasLocks, setHasLocks] = useState(false);
-  const [deleted, setDeleted] = useState<number>();
+  const [deleted, setDeleted] = useState<Tally>();
   const [problem, setProblem] = useState('');
   const isClosed = useRef(false);
-  const walk = async (method: 'GET' | 'DELETE', onProgress: (keys: number) => void): Promise<void> => {
-    let keys = 0;
+  const walk = async (method: 'GET' | 'DELETE', onProgress: (tally: Tally) => void): Promise<void> => {
+    let tally = NOTHING;
     let cursor: string | null | undefined;
     while (cursor !== null && !isClosed.current) {
-      onProgress(keys);
+      onProgress(tally);
       const step: PrefixStep = await call(method, withQuery(pathOfPrefix(store, prefix), { cursor }));
       if (step.hasLocks) setHasLocks(true);
-      keys += step.keys;
+      tally = {
+        keys: tally.keys + step.keys,
+        spaces: tally.spaces + step.spaces,
+        keysInSpaces: tally.keysInSpaces + step.keysInSpaces,
+      };
       cursor = step.cursor;
     }
-    onProgress(keys);
+    onProgress(tally);
   };
   useEffect(() => {
     walk('GET', setCounted).then(
@@ -44,12 +54,12 @@ export function DeletePrefix({ store, prefix, onClose }: DeletePrefixProps) {
       isClosed.current = true;
     };
   }, []);
-  const keys = showNumberOf(counted, 'key');
+  const keys = show(counted);
   return (
     <ConfirmDialog
       title="Delete all keys with this prefix?"
       action={isCounted ? `Delete ${keys}` : 'Delete'}
-      isReady={isCounted && counted > 0}
+      isReady={isCounted && counted.keys > 0}
       onConfirm={() => walk('DELETE', setDeleted)}
       onClose={onClose}
     >
@@ -60,7 +70,7 @@ export function DeletePrefix({ store, prefix, onClose }: DeletePrefixProps) {
       {hasLocks ? <LockWarning subject="A held lock is among them." /> : null}
       <p role="status">
         {deleted !== undefined
-          ? `Deleted ${deleted.toLocaleString('en')} of ${keys}. Cancel keeps the rest.`
+          ? `Deleted ${show(deleted)}, of ${keys}. Cancel keeps the rest.`
           : isCounted
             ? `Found ${keys}. A deletion cannot be undone.`
             : `Counting… ${keys} so far`}
@@ -75,10 +85,5 @@ function Size({ store, prefix }: Omit<DeletePrefixProps, 'onClose'>) {
   const main = store.application === undefined ? { database: 0 } : { store: 'main' };
   const options = { ...storeOptions(store), ...(isMain && main), ...prefixOptions(prefix) };
   const { answer } = useReport<Usage>(withQuery('/usage', options));
-  return (
-    <p>
-      {answer && `They take ${showBytes(answer.bytes)}. `}
-      {isMain ? 'A space counts as one key, and is dropped with all the keys in it.' : ''}
-    </p>
-  );
+  return <p>{answer && `They take ${showBytes(answer.bytes)}.`}</p>;
 }

@@ -1,5 +1,5 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { showBytes, showExpiry, showIfKnown, showMoment, showNumberOf } from '../format.js';
+import { showBytes, showExpiry, showIfKnown, showKeysAndSpaces, showMoment, showNumberOf } from '../format.js';
 import { showName } from '../key-names.js';
 import { useOnExpiry } from '../on-expiry.js';
 import { Icon, TypeBadge } from './parts.js';
@@ -150,7 +150,7 @@ export function KeyTree({
 
 /** The first `hidden` bytes of its name are shown by the folders above it. */
 function Row({ row, hidden }: { readonly row: TreeRow; readonly hidden: number }) {
-  const { name, type, bytes, elements, expiresAt, keys, hasMoreKeys } = row;
+  const { name, type, bytes, elements, expiresAt, keys, spaces, hasMoreKeys } = row;
   const label = (
     <code class="tree-name" title={showName(name)}>
       {showName(name, hidden < name.length ? hidden : 0) || <i>empty name</i>}
@@ -165,7 +165,7 @@ function Row({ row, hidden }: { readonly row: TreeRow; readonly hidden: number }
         {keys === undefined ? null : (
           <span class="tree-fact">
             {hasMoreKeys ? 'over ' : ''}
-            {showNumberOf(keys, 'key')}
+            {showKeysAndSpaces(keys, spaces)}
           </span>
         )}
         <span class="tree-delete" title="Delete this folder…" aria-hidden="true">

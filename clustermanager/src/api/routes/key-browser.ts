@@ -153,7 +153,7 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
   api.openapi(countPrefixRoute, async (request) => {
     const query = request.req.valid('query');
     const { database, space, name: prefix } = placeOf(context, { key: request.req.valid('param').prefix }, query);
-    const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX };
+    const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX, sizesSpaces: true };
     const counted = await walkKeys(
       context,
       { database, space, prefix },
@@ -168,7 +168,7 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const query = request.req.valid('query');
     const place = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const prefix = place.name;
-    const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS };
+    const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS, sizesSpaces: true };
     const act = (): Promise<object> =>
       walkKeys(
         context,
@@ -248,24 +248,29 @@ interface Step {
   readonly cursor: string | undefined;
   readonly timeMs: number;
   readonly keysMax?: number;
+  readonly sizesSpaces?: boolean;
 }
 
 /** Visits pages of keys until they end, or the step has used up its time or has enough keys. */
 async function walkKeys(
   context: ManagerContext,
   range: KeyRange,
-  { cursor: start, timeMs, keysMax = Number.POSITIVE_INFINITY }: Step,
+  { cursor: start, timeMs, keysMax = Number.POSITIVE_INFINITY, sizesSpaces = false }: Step,
   visit?: (names: readonly Uint8Array[]) => Promise<number> | number,
 ): Promise<z.infer<typeof prefixStepSchema>> {
   const endMs = context.world.monotonicMs() + timeMs;
   let cursor = start;
-  let keys = 0;
+  let [keys, spaces, keysInSpaces] = [0, 0, 0];
   do {
-    const page = await readKeyPage(dataLink(context).open, range, cursor, { limit: keysMax - keys });
+    const page = await readKeyPage(dataLink(context).open, range, cursor, { limit: keysMax - keys, sizesSpaces });
     keys += (await visit?.(page.names)) ?? page.names.length;
+    for (const size of page.spaceSizes ?? []) {
+      spaces++;
+      keysInSpaces += size;
+    }
     cursor = page.cursor;
   } while (cursor !== undefined && keys < keysMax && context.world.monotonicMs() < endMs);
-  return { keys, cursor: cursor ?? null };
+  return { keys, spaces, keysInSpaces, cursor: cursor ?? null };
 }
 
 /** A visit to the keys of a prefix that is to be deleted. It throws MemDbError if the prefix ends inside a part of a key. */
