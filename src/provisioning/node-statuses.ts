@@ -40,17 +40,14 @@ export async function readStatuses<Status>(
   return { statuses: nodes.map((node) => answers.get(node)).filter((status) => status !== undefined), errors };
 }
 
-/**
- * A clock that shows the time of most nodes, by which values expire. Nodes of 0.8.0 do not report theirs, so with only those it is
- * this machine's.
- */
+/** A clock that shows the time of most nodes, by which values expire. It is this machine's if no node answers. */
 export async function readClusterClock(
   client: Client,
   { timeoutMs, nowMs }: { readonly timeoutMs: number; readonly nowMs: () => number },
 ): Promise<() => number> {
   const ask = async (nodes: readonly { readonly number: number }[]) =>
     (
-      await readStatuses<{ readonly wallMs?: number }>(
+      await readStatuses<{ readonly wallMs: number }>(
         client,
         nodes.map(({ number }) => number),
         timeoutMs,
@@ -58,7 +55,7 @@ export async function readClusterClock(
     ).statuses;
   // The first answers may have aged while a dead node was awaited.
   const statuses = await ask(await ask(client.topology?.nodes ?? []));
-  const times = statuses.flatMap(({ wallMs }) => wallMs ?? []).sort((one, other) => one - other);
+  const times = statuses.map(({ wallMs }) => wallMs).sort((one, other) => one - other);
   const offsetMs = times.length === 0 ? 0 : times[(times.length - 1) >> 1] - nowMs();
   return () => nowMs() + offsetMs;
 }

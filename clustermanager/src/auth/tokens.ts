@@ -95,7 +95,7 @@ export class Tokens {
   issue(role: LoginRole, keyId: string, expiresAtMs: number, nonce: string): string {
     const signer = this.#signers.get(signerName(role, keyId));
     if (signer === undefined) throw new Error(`there is no ${role} key ${keyId}`);
-    // Random decimals keep two logins of one millisecond apart. Managers of 0.8.0 would refuse a further claim.
+    // Random decimals keep two logins of one millisecond apart. Managers of 0.9.0 would refuse a further claim.
     const expiry = `${Math.floor(expiresAtMs)}.0${BigInt(`0x${nonce}`)}`;
     const body = Buffer.from(`[${JSON.stringify(keyId)},${expiry},"${role}"]`).toString('base64url');
     return `${TOKEN_PREFIX}.${body}.${sign(signer, body)}`;
@@ -165,8 +165,8 @@ interface Claims {
 function parseClaims(body: string): Claims | undefined {
   try {
     const claims: unknown = JSON.parse(Buffer.from(body, 'base64url').toString());
-    if (!Array.isArray(claims) || claims.length > 3) return undefined;
-    const [name, expiresAtMs, claimed = 'admin'] = claims as unknown[];
+    if (!Array.isArray(claims)) return undefined;
+    const [name, expiresAtMs, claimed] = claims as unknown[];
     const role = LOGIN_ROLES.find((one) => one === claimed);
     const isWellFormed = typeof name === 'string' && typeof expiresAtMs === 'number' && role !== undefined;
     return isWellFormed ? { name, role, expiresAtMs: Math.floor(expiresAtMs) } : undefined;

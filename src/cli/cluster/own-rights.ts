@@ -4,7 +4,7 @@ import { type Grants, Rights } from '../../model/rights.js';
 
 /** What the nodes say about the access key with which the command line has connected. */
 
-/** Undefined if the key may do everything, or if the node is of a release that does not tell. */
+/** Undefined if the key may do everything. */
 export async function ownRights(client: Client): Promise<Rights | undefined> {
   const status = await withRetries(() => client.admin.status());
   const key = status.accessKey as { readonly id: string; readonly grants: Grants } | undefined;

@@ -90,7 +90,6 @@ test('max_memory is the most that the memory limit allows without a warning, unl
     const { config, warnings } = nodeConfig(render(t, { processes, resources: { limits: { memory } } }), bytes);
     t.deepEqual([config.storage.memoryBytesMax / MiB, warnings], [fitsMiB, []], String(memory));
   }
-  t.is(nodeConfig(render(t, { image: { tag: '0.7.0' } })).config.storage.memoryBytesMax, 1109 * MiB);
   const own = render(t, { resources: { limits: null }, config: { storage: { max_memory: '100MiB' } } });
   t.is(nodeConfig(own).config.storage.memoryBytesMax, 100 * MiB);
 });

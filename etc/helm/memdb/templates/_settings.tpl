@@ -46,8 +46,8 @@ name pods that may not exist, so that founders which have lost their volumes fin
 {{- end }}
 {{- end }}
 
-{{/* storage.max_memory for the memory limit. Under load a server needs 1.5 times as much, and 384 MiB for each process.
-From release 0.8.0 on, 1.1 times as much and 576 MiB are enough too. */}}
+{{/* storage.max_memory for the memory limit. Under load a server needs the lesser of two amounts:
+1.5 times as much and 384 MiB for each process, or 1.1 times as much and 576 MiB for each process. */}}
 {{- define "memdb.maxMemory" -}}
 {{- $limit := dig "limits" "memory" "" (.Values.resources | default dict) -}}
 {{- $limit = kindIs "string" $limit | ternary $limit (toJson $limit) -}}
@@ -57,9 +57,7 @@ From release 0.8.0 on, 1.1 times as much and 576 MiB are enough too. */}}
 {{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{- $limitMiB := divf (mulf (regexFind "^[0-9.]+" $limit) (get $units (regexFind "[A-Za-z]*$" $limit))) 1048576 -}}
 {{- $fitsMiB := divf (subf $limitMiB (mul 384 .Values.processes)) 1.5 | floor | int64 -}}
-{{- if not (regexMatch "^v?0\\.[0-7]\\." (toString .Values.image.tag)) -}}
 {{- $fitsMiB = divf (mulf 10 (subf $limitMiB (mul 576 .Values.processes))) 11 | floor | int64 | max $fitsMiB -}}
-{{- end -}}
 {{- if lt (int64 $limitMiB) (mul 224 .Values.processes) -}}
 {{- fail (printf "resources.limits.memory is %s: raise it to %dMi or more" $limit (mul 480 .Values.processes)) -}}
 {{- end -}}
