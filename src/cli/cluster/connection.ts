@@ -114,7 +114,27 @@ export async function withAdmin<Result>(
 ): Promise<Result> {
   context.needsAdmin = true;
   const target = await findCluster(options.url, context.io);
-  return await runAndCloseClient(await connectAs('admin', target, context, options), context, work);
+  const client = await connectAs('admin', target, context, options).catch(async (error: unknown) => {
+    throw (await clientKeyError(error, target, context, options)) ?? error;
+  });
+  return await runAndCloseClient(client, context, work);
+}
+
+/** The nodes refuse a key in another role as they do a wrong one. This tells the two apart, and says so if the URL has a client key. */
+async function clientKeyError(
+  refusal: unknown,
+  target: TargetCluster,
+  context: CliContext,
+  options: DataOptions,
+): Promise<MemDbError | undefined> {
+  if (target.origin !== 'url' || !(refusal instanceof MemDbError) || refusal.code !== 'authentication-failed') return;
+  const client = await connectAs('client', target, context, options).catch(() => undefined);
+  if (client === undefined) return;
+  await client.close();
+  const { keyId } = parseUrl(target.urlFor('client'));
+  const [name] = keyId.split('.');
+  const what = isKeyOfApplication(keyId, name) ? `that of the application ${name}` : 'a client key';
+  return new MemDbError('authentication-failed', `The access key ${keyId} is ${what}, and no admin key.`);
 }
 
 async function connectAs(
