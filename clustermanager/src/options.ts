@@ -73,7 +73,8 @@ export interface ApplicationActions {
   create(name: string, settings: ApplicationSettings & { readonly takeOver?: string | undefined }): Promise<object>;
   show(name: string): Promise<object>;
   set(name: string, settings: ApplicationSettings): Promise<object>;
-  rotate(name: string): Promise<object>;
+  /** A retry with the same `requestId` gets the secret of the first request. */
+  rotate(name: string, requestId?: string): Promise<object>;
   finishRotation(name: string): Promise<object>;
   remove(name: string): Promise<object>;
 }

@@ -17,7 +17,7 @@ export interface WireApplication {
   readonly count: number;
   readonly limitBytes: number;
   readonly eviction: EvictionPolicy;
-  /** A random UUID for each valid secret, the newest last. There are two during a rotation, and none during a removal. */
+  /** A unique UUID for each valid secret, the newest last. There are two during a rotation, and none during a removal. */
   readonly salts: readonly string[];
   readonly removal: number;
   /** Set while it gives back the databases after its first `count`. */

@@ -1,6 +1,7 @@
 import { type ApplicationsReport, applicationLimitWarnings } from './applications.js';
 import { type DatabaseReport, summarizeDatabases } from './database-summaries.js';
 import type { LagReport } from './promotion.js';
+import { openRotationWarnings } from './rotations.js';
 import { copiesLost, formatOf, type WireTopology } from './topology.js';
 import { summarizeZones, type ZoneSummary, zoneWarnings } from './zone-summaries.js';
 
@@ -84,7 +85,9 @@ export interface NodeHealth {
   readonly findings?: NodeFindings | undefined;
   readonly databases?: readonly DatabaseReport[] | undefined;
   readonly lag?: LagReport | undefined;
-  readonly applications?: Pick<ApplicationsReport, 'nearLimit'> | undefined;
+  readonly applications?: Partial<Pick<ApplicationsReport, 'nearLimit' | 'revision' | 'all'>> | undefined;
+  /** The time on its clock. */
+  readonly wallMs?: number | undefined;
 }
 
 export interface ClusterHealth {
@@ -179,6 +182,7 @@ export function clusterHealth(
     ...encryptionWarnings(nodes),
     ...findingMessages(nodes, 'warnings'),
     ...ofApplications.values(),
+    ...openRotationWarnings([...nodes.values()]),
     ...databaseWarnings(nodes, ofApplications),
     ...zoneWarnings(topology, zones),
     ...(refusals === undefined ? [] : [refusals]),

@@ -10,6 +10,7 @@ export { highestRemembered } from './operation-ids.js';
 export { HELD_NOTHING, HELD_SERIAL, REFUSED_UNSURE, VERSION_UNCONFIRMED } from './peer-messages.js';
 export { peerCountOf } from './placement.js';
 export { decodeRedisPorts, encodeRedisPorts, type RedisPorts } from './redis-ports.js';
+export { openRotationText, rotationTimeOf, withRotationTime } from './rotations.js';
 export { NO_BASE, SerialHead, serialHasRoot, serialIsPlainValue, serialRepliesBytes } from './serial-head.js';
 export { ANSWERED_BYTES } from './serial-request.js';
 export { fillSerialHead, serialStateOf } from './serial-state.js';

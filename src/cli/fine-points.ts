@@ -37,7 +37,7 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     connect again.`,
   'app rotate': `
     Both secrets work until --finish, which names and closes the connections that use the earlier one. Programs on
-    HTTP or gRPC appear as their manager.`,
+    HTTP or gRPC appear as their manager. While a rotation is open, another is refused.`,
   'redis-url': `
     Without --app or --key, the password is that of the first client key, which may reach all data. If the
     databases 0 to 15 hold keys outside applications, or the cluster does not say, give --atomic or --database.`,

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
 import { type Client, connect } from '@memdb/client';
+import { formatUrl, parseUrl } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { Command } from 'commander';
 import { Redis } from 'ioredis';
@@ -476,9 +477,17 @@ seeded('app list has a row for each application, and app rotate issues a second 
   const before = (await json('app show staging')).clientUrl;
   const rotated = await run('app rotate staging');
   t.regex(rotated.errors, /memdb app rotate staging --finish/);
+  t.like(await run('app rotate staging', 1), { text: '' }, 'a second rotation prints no URL');
   t.is(await text('app rotate staging --finish'), 'the earlier secret of staging has ended\n');
   const after = (await json('app show staging')).clientUrl;
   t.true(after !== before && rotated.text.includes(after));
+});
+
+seeded('a command for administrators says so if its URL is that of an application', async (t) => {
+  const refusal = await errors(`app list --url ${shopUrl}`, 1);
+  t.regex(refusal, /^memdb: The access key shop\.\w+ is that of the application shop, and no admin key.*role admin/s);
+  const wrong = formatUrl({ ...parseUrl(shopUrl), secret: new Uint8Array(32) });
+  t.regex(await errors(`app list --url ${wrong}`, 1), /did not prove/);
 });
 
 seeded('the shell completes commands, and the words after them', async (t) => {

@@ -122,7 +122,6 @@ staged('both secrets work until a rotation is finished', { nodes: 3 }, async (t,
   const old = clientOf(stage, await operator.create('shop', SMALL));
   await t.throwsAsync(operator.finishRotation('shop'), { code: 'not-rotating' });
   const second = await operator.rotate('shop');
-  t.is((await operator.rotate('shop')).clientUrl, second.clientUrl);
   const db = clientOf(stage, second);
   await old.set('k', 'old');
   await db.ready();

@@ -2,9 +2,9 @@ import { useRef } from 'preact/hooks';
 import { ApiFailure, call } from './api.js';
 
 /** Gives a POST that is applied once, even if its outcome stays unknown and the user sends it again. */
-export function useRepeatablePost(): <Answer>(path: string, body: object) => Promise<Answer> {
+export function useRepeatablePost(): <Answer>(path: string, body?: object) => Promise<Answer> {
   const unanswered = useRef<{ readonly request: string; readonly key: string }>(undefined);
-  return async <Answer>(path: string, body: object) => {
+  return async <Answer>(path: string, body?: object) => {
     const request = JSON.stringify([path, body]);
     const key =
       unanswered.current?.request === request

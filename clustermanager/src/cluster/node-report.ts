@@ -62,6 +62,7 @@ export const statusSchema = z.looseObject({
   keysFile: z.object({ digest: z.string() }).optional(),
   encryption: z.object({ key: z.string(), isLastBackupEncrypted: z.boolean() }).optional(),
   findings: z.object({ problems: z.array(z.string()), warnings: z.array(z.string()) }).optional(),
+  wallMs: z.number().optional(),
   listeningMs: z.number().optional(),
   hungSyncSeconds: z.number().optional(),
   lastBackupAtMs: z.number().optional(),

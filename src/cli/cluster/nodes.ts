@@ -35,6 +35,7 @@ export interface NodeReport {
   readonly hungSyncSeconds?: number | undefined;
   readonly lastBackupAtMs?: number | undefined;
   readonly listeningMs?: number | undefined;
+  readonly wallMs?: number | undefined;
   readonly keys: number;
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   /** Undefined if the node's release does not report them. */
@@ -129,6 +130,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     hungSyncSeconds: status.hungSyncSeconds as number | undefined,
     lastBackupAtMs: status.lastBackupAtMs as number | undefined,
     listeningMs: status.listeningMs as number | undefined,
+    wallMs: status.wallMs as number | undefined,
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     databases: status.databases as DatabaseReport[] | undefined,

@@ -2,6 +2,14 @@ import type { Mutant } from './mutants.js';
 
 export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
+    name: 'second-rotation-gives-the-same-secret',
+    why: 'A rotation during an open one gives out the secret of that one as if it were new.',
+    test: 'test/provisioning/applications.rotation.sim.test.ts',
+    file: 'dist/src/provisioning/applications.js',
+    find: 'throw alreadyRotating(name, salts[1]);',
+    replace: 'return {};',
+  },
+  {
     name: 'expired-values-fill-an-application',
     why: 'Expired values become tombstones only when the node is short of memory.',
     workload: 'hot-fixed-inside',

@@ -66,6 +66,10 @@ test('an application is made, used through every door, limited, restored and rem
     clientUrl: string;
     redisUrl: string;
   };
+  t.like(await (await http('POST', '/api/v1/applications/shop/rotate')).json(), {
+    status: 409,
+    code: 'already-rotating',
+  });
   for (const one of [token, await logIn(rotated.clientUrl)]) {
     const headers = { Authorization: `Bearer ${one}` };
     const once = { method: 'POST', headers: { ...headers, 'Idempotency-Key': 'http' } };

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks';
 import { call } from '../api.js';
 import type { Application, ApplicationAccess, Connections, Databases } from '../documents.js';
 import { showBytes, showNumberOf } from '../format.js';
+import { useRepeatablePost } from '../repeatable-call.js';
 import { useReport } from '../report.js';
 import { type Amount, AmountField, totalOf } from './amount-field.js';
 import { OldConnections } from './application-access.js';
@@ -124,12 +125,13 @@ export function RemoveDialog({ application: { name, usedBytes }, onDone, onClose
 }
 
 export function RotateDialog({ application: { name }, onDone, onClose }: ApplicationDialogProps) {
+  const post = useRepeatablePost();
   return (
     <ConfirmDialog
       title={`Rotate ${name}`}
       action="Rotate"
       tone="primary"
-      onConfirm={() => call<object>('POST', `/applications/${name}/rotate`).then(onDone)}
+      onConfirm={() => post<object>(`/applications/${name}/rotate`).then(onDone)}
       onClose={onClose}
     >
       <p>It gets a second secret. Both work until you finish rotating.</p>
@@ -148,6 +150,7 @@ export function FinishRotationDialog({ application: { name }, onDone, onClose }:
       onClose={onClose}
     >
       <p>The earlier secret ends. Programs that still use it lose their connections.</p>
+      <p>The newer secret stays valid. If that one has leaked, rotate again afterwards.</p>
       {answer && <OldConnections access={answer} />}
       <Problem text={problem} />
     </ConfirmDialog>

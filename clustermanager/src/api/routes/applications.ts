@@ -11,6 +11,7 @@ import {
   applicationsSchema,
   newApplicationBody,
 } from '../../requests/application-schemas.js';
+import { senderOf } from '../../requests/idempotency.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
 import { idempotencyHeader } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
@@ -25,6 +26,7 @@ const STATUSES: ReadonlyMap<unknown, 404 | 409 | 503> = new Map([
   ['does-not-fit', 409],
   ['no-root-secret', 409],
   ['not-rotating', 409],
+  ['already-rotating', 409],
   ['nodes-missing', 503],
 ]);
 
@@ -58,7 +60,7 @@ const setRoute = route({
 
 const WITHOUT_BODY = [
   ['show', 'get', '', 'Its state and its URLs', applicationAccessSchema],
-  ['rotate', 'post', '/rotate', 'Issue a second secret', applicationAccessSchema],
+  ['rotate', 'post', '/rotate', 'Issue a second secret; refused during a rotation', applicationAccessSchema],
   ['finishRotation', 'post', '/rotate/finish', 'End the earlier secret', applicationSchema],
   ['remove', 'delete', '', 'Revoke its secrets; the nodes then delete its data', applicationSchema],
 ] as const;
@@ -117,7 +119,11 @@ export function registerApplications(api: Api, context: ManagerContext): void {
     });
     api.openapi(actionRoute, (request) => {
       const { name } = request.req.valid('param');
-      return run(request, verb, name, (actions) => actions[verb](name));
+      const key = request.req.header('Idempotency-Key');
+      const requestId = key && JSON.stringify([senderOf(request.get('principal')), key]);
+      return run(request, verb, name, (actions) =>
+        verb === 'rotate' ? actions.rotate(name, requestId) : actions[verb](name),
+      );
     });
   }
 }
