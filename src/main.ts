@@ -1,11 +1,12 @@
 import { commandsFor } from './cli/command-table.js';
 import { runCli } from './cli/program.js';
+import { withoutSecrets } from './cli/without-secrets.js';
 import { ownVersion } from './platform/own-version.js';
 import { hideSecretsOfCommandLine } from './platform/process/hide-secrets.js';
 import { processIo } from './terminal/process-io.js';
 
 /** The process: `bin/memdb.js` starts it. */
-hideSecretsOfCommandLine();
+hideSecretsOfCommandLine(withoutSecrets);
 const io = processIo();
 const code = await runCli({
   arguments: process.argv.slice(2),

@@ -76,6 +76,22 @@ export function parseRedisUrl(text: string, options: AddressOptions): RedisAddre
   };
 }
 
+/**
+ * An address without its credentials and its parameters, any of which may be a secret. Undefined if the text has none, or is no
+ * address of a Redis.
+ */
+export function withoutRedisSecrets(text: string): string | undefined {
+  try {
+    const { scheme, url, pairs } = splitUrl(text.trim());
+    const credentials = url.username + url.password === '' ? '' : '*@';
+    if (credentials === '' && pairs.length === 0) return undefined;
+    return `${scheme}://${credentials}${SOCKET_SCHEME.test(scheme) ? '' : url.host}${url.pathname}${pairs.length === 0 ? '' : '?*'}`;
+  } catch (error) {
+    if (error instanceof CliError) return undefined;
+    throw error;
+  }
+}
+
 function splitUrl(text: string): { scheme: string; url: URL; pairs: (readonly string[])[] } {
   const [head = '', written] = /^([a-z][a-z+-]*):(?:\/\/|(?=\/))/i.exec(text) ?? [];
   const scheme = written?.toLowerCase() ?? (text.startsWith('/') ? 'unix' : 'redis');
