@@ -690,6 +690,25 @@ test('memdb leave for the first process of a server waits until all processes of
   t.deepEqual(JSON.parse(text), { change: 'leave', epoch: 4, done: true });
 });
 
+test('memdb replace asks for a new node only while none waits', async (t) => {
+  const nodes = [1, 2, 3].map((number) => ({
+    ...{ number, id: `a${number}`, uuid: testUuid(number), address: `10.0.0.${number}:10000`, standing: 'member' },
+  }));
+  const settled = { ...SETTLED, epoch: 1, nodes };
+  const replace = async (report: object): Promise<string> => {
+    const shown = [settled, settled];
+    const topology = async (): Promise<object> => shown.shift() ?? { ...settled, epoch: 3, nodes: nodes.slice(0, 2), removed: [nodes[2]] };
+    const admin = { topology, status: async () => ({ epoch: 1, ...report }), change: async () => {} };
+    const { code, errors } = await run(['replace', '3', '--yes'], { client: { topology: settled, admin } });
+    t.is(code, 0, errors);
+    return errors;
+  };
+  t.regex(await replace({}), /start one with an empty data directory/);
+  const waiting = [{ kind: 'join', record: { address: '10.0.0.5:10000' } }];
+  t.regex(await replace({ waiting }), /^a new node waits at 10.0.0.5:10000\nNo node/);
+  t.regex(await replace({ epoch: 2 }), /^No node/, 'it has begun meanwhile');
+});
+
 test('a reconfiguration that waits for unreachable nodes names them and gives advice', async (t) => {
   const nodes = (weight: number): object[] =>
     [1, 2, 3, 4, 5].map((number) => {

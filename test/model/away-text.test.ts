@@ -27,6 +27,22 @@ test('with a majority up, a blocked reconfiguration names the missing nodes and 
   t.regex(hindrance(5, [2, 4], [4]), /^node 4 .* memdb remove 4/);
 });
 
+test('a node at whose address an empty one waits is not said to be unreachable', (t) => {
+  const text = (away: number[]) =>
+    blockingNodesText({
+      nodes: nodes(3),
+      isAway: (node) => away.includes(node),
+      isAwaited: () => true,
+      isPending: false,
+      joiningAt: ['h2:1'],
+    }) ?? '';
+  t.regex(text([2]), /^node 2 \(h2:1\) has started without its data: put the data directory back, .* memdb replace 2$/);
+  t.regex(
+    text([2, 3]),
+    /^node 2 \(h2:1\) has started without its data, node 3 \(h3:1\) cannot be reached, and without/,
+  );
+});
+
 test('when a majority is down, the error message does not suggest removing nodes, since that needs a majority', (t) => {
   for (const awaited of [[2], [3], [2, 3]]) {
     const text = hindrance(3, [2, 3], awaited);

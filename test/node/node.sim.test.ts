@@ -37,7 +37,10 @@ test('an initial member that returns with an empty disk bootstraps no second clu
   world.disk('n1').wipe();
   cluster.start(['n1']);
   world.run(world.nowMs + 20_000);
-  t.regex(cluster.node('n1').notReadyReason() ?? '', /waiting to be admitted to the cluster of 3 nodes/);
+  t.regex(
+    cluster.node('n1').notReadyReason() ?? '',
+    /waiting to be admitted to the cluster of 3 nodes; node 1 \(n1:10000\) has started without its data: .* memdb replace 1$/,
+  );
   t.deepEqual(cluster.node('n2').topology?.clusterId, clusterId);
   t.true(cluster.ports('n1').telemetry.lines.some((line) => line.event === 'founding-waits'));
 });

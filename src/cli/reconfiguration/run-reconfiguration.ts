@@ -2,6 +2,7 @@ import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp, MemDbError, placementOf, serversOf, unwrapText } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { isConnecting } from '../../cluster/epochs/epoch-roles.js';
+import { joiningAddresses } from '../../cluster/reconfiguration/former-selves.js';
 import { finishedStepsOf } from '../../cluster/reconfiguration/steps.js';
 import { awaitedNodesOf, blockingNodesText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -176,7 +177,18 @@ class ReconfigurationFollower {
     const awaited = awaitedNodesOf(topology).filter((replica) => !going.includes(replica));
     if (this.#printUnreachable(topology, reports, awaited)) return;
     if (pending !== undefined) this.#print('another change is pending; waiting');
-    else if (request.kind === 'replace') this.#print('waiting for a new node: start one with an empty data directory');
+    else if (request.kind === 'replace') this.#printSuccessor(topology, reports);
+  }
+
+  #printSuccessor({ epoch }: ClusterTopology, reports: NodeReports): void {
+    // The replacement may have begun since the topology was read, and its successor then waits no longer.
+    if ([...reports.values()].some((report) => (report?.epoch ?? 0) > epoch)) return;
+    const waiting = joiningAddresses(queuedReconfigurations(reports));
+    this.#print(
+      waiting.length === 0
+        ? 'waiting for a new node: start one with an empty data directory'
+        : `a new node waits at ${waiting.join(' and at ')}`,
+    );
   }
 
   /** Fetches the topology and returns the newer of it and `last`. Tolerates nodes that are briefly unreachable. */
@@ -218,6 +230,7 @@ class ReconfigurationFollower {
       isAway: (node) => away.has(node),
       isAwaited: (node) => numbers.has(node),
       isPending: topology.pending !== undefined,
+      joiningAt: joiningAddresses(queuedReconfigurations(reports)),
     });
     if (text !== undefined) this.#print(`the change waits: ${text}`);
     return text !== undefined;

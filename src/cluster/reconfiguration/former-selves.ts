@@ -24,9 +24,14 @@ export function withoutContestedJoins(
   });
 }
 
+/** The address of each node that asks to join. */
+export function joiningAddresses(requests: readonly WireRequest[]): string[] {
+  return joinsAmong(requests).map(({ record }) => record.address);
+}
+
 /** The addresses at which several nodes ask to join. */
 export function contestedAddresses(requests: readonly WireRequest[]): string[] {
-  const addresses = joinsAmong(requests).map(({ record }) => record.address);
+  const addresses = joiningAddresses(requests);
   return [...new Set(addresses.filter((address, at) => addresses.indexOf(address) !== at))];
 }
 
