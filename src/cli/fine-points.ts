@@ -12,14 +12,19 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     The machines form the cluster once all of them run. They first look for a running cluster, so nodes that later
     lose their disks form no second one while they can reach a survivor.
 
-    With --add, a machine gets the keys.toml of the folder, and the first --memory unless you give another. With
-    --renew, each certificate keeps its names.`,
+    With --add, a machine gets the keys.toml of the folder, and the first --memory unless you give another. It
+    also gets the settings that you have added alike to the memdb.toml of all other machines. With --replace, it gets
+    all settings and further files of the old one, and its zone, unless you write OLD=NEW=ZONE. With --renew, each
+    certificate keeps its names. --remove leaves files that you have put into a folder.
+
+    When a founder has lost its folder, another machine takes its place in all folders, so that they can always form
+    the cluster again. --add, --replace, --remove and --renew all see to that.`,
   install: `
     The configuration and access keys of the package are replaced, because all nodes need the same access keys.
     Replaced files are kept under names such as keys.toml.~1~.
 
     A machine that already has the ca.pem of this cluster gets only the certificate and any missing files, so your
-    changes to its settings and access keys stay.
+    changes to its settings and access keys stay. If it has no data, it also gets the folder's seeds and founders.
 
     Nothing is installed on a machine that lacks the IP address of the folder, or that holds the data of another
     cluster.`,

@@ -1,12 +1,14 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { copyFileSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { connect } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { filesIn } from '../../scripts/release/bundled-packages.js';
 import { commandsFor } from '../../src/cli/command-table.js';
 import { runCli } from '../../src/cli/program.js';
+import { foundersOf } from '../../src/cli/setup/founders.js';
 import { configIn } from '../../src/cli/setup/machine-files.js';
+import { formatAddress } from '../../src/config/address.js';
 import { keyRoles, parseKeys } from '../../src/config/key-ring.js';
 import { processIo } from '../../src/terminal/process-io.js';
 import { runMemDb, temporaryDirectory } from '../system/e2e/memdb-process.js';
@@ -179,4 +181,119 @@ test('init derives the limit from the memory of a machine, and says what fits', 
     ['db1', 'db4', 'db5', 'db6'].map((host) => config(host).storage.memoryBytesMax / 2 ** 20),
     [3200, 3200, 6923, 56_960],
   );
+});
+
+/** The founders of each machine's folder, which must be the same in all, and all have a folder. */
+function commonFounders(t: ExecutionContext, { path, config }: ReturnType<typeof newFolder>): string {
+  const configs = readdirSync(path)
+    .filter((name) => existsSync(join(path, name, 'memdb.toml')))
+    .map(config);
+  const [founders, ...others] = configs.map(foundersOf);
+  for (const other of others) t.deepEqual(other, founders);
+  const addresses = configs.map(({ node }) => formatAddress(node.advertise));
+  for (const founder of founders) t.true(addresses.includes(founder), founder);
+  return founders.join(' ').replaceAll(':10000', '');
+}
+
+test('after every change of the machines, their folders can form the cluster again', async (t) => {
+  const folder = newFolder(t);
+  for (const [line, founders] of [
+    ['db1 db2 db3', 'db1 db2 db3'],
+    ['--replace db1=db4', 'db2 db3 db4'],
+    ['--add db5', 'db2 db3 db4'],
+    ['--replace db5=fd00::5', 'db2 db3 db4'],
+    ['--remove db3', 'db2 db4 [fd00::5]'],
+    ['--remove db4 fd00::5', 'db2'],
+    ['--add db6 db7 db8', 'db2 db6 db7'],
+  ]) {
+    t.like(await folder.init(line), { code: 0 }, line);
+    t.is(commonFounders(t, folder), founders, line);
+  }
+  t.notRegex(
+    Object.entries(folder.files())
+      .flatMap(([name, text]) => (name.endsWith('memdb.toml') ? text : []))
+      .join(),
+    /db[1345]:|fd00/,
+  );
+  // Neither a folder that was deleted by hand, nor a file that was copied back from a machine, outlasts a renewal.
+  const stale = folder.files()['db8/memdb.toml'];
+  rmSync(join(folder.path, 'db2'), { recursive: true });
+  for (const _ of [1, 2]) {
+    t.regex((await folder.init('--renew')).text, /Updated the seeds in .*db8\./);
+    t.is(commonFounders(t, folder), 'db6 db7 db8');
+    writeFileSync(join(folder.path, 'db8/memdb.toml'), stale);
+  }
+});
+
+test('a successor is never the only founder beside other machines', async (t) => {
+  const folder = newFolder(t);
+  for (const line of ['db5', '--add db6', '--replace db5=db1']) await folder.init(line);
+  t.is(commonFounders(t, folder), 'db6');
+});
+
+test('a successor gets the settings, comments, zone, names and files of the machine that it replaces', async (t) => {
+  const { path, init, files, config } = newFolder(t);
+  await init('10.0.0.1=a 10.0.0.2=b 10.0.0.3=c --memory 1GiB --alias lb.example');
+  const edit = (host: string, change: (text: string) => string): void =>
+    writeFileSync(join(path, host, 'memdb.toml'), change(files()[`${host}/memdb.toml`]));
+  edit(
+    '10.0.0.3',
+    (text) => `${text}\n# the dashboard\n[manager]\nlisten = '10.0.0.3:8080' # here\nplain = "accepted"\n`,
+  );
+  edit('10.0.0.1', (text) => text.replaceAll('", "', '", # a [seed]\n  "').replaceAll('\n', '\r\n'));
+  writeFileSync(join(path, '10.0.0.3/encryption.key'), 'kept');
+  const { code, text } = await init('--replace 10.0.0.3=db5.example --memory 2GiB');
+  t.is(code, 0, text);
+  t.regex(text, /memdb install db5.example --start\n.*memdb replace/s);
+  t.false(existsSync(join(path, '10.0.0.3')));
+  t.like(config('db5.example'), {
+    node: { listen: { host: '0.0.0.0' }, advertise: { host: 'db5.example' }, zone: 'c' },
+    storage: { memoryBytesMax: 2 ** 31 },
+  });
+  t.regex(files()['db5.example/memdb.toml'], /# the dashboard\n\[manager\]\nlisten = "0.0.0.0:8080" # here/);
+  t.notRegex(files()['db5.example/memdb.toml'] + files()['10.0.0.1/memdb.toml'], /10\.0\.0\.3/);
+  t.is(new X509Certificate(files()['db5.example/cert.pem']).subjectAltName, 'DNS:db5.example, DNS:lb.example');
+  await init('--replace db5.example=10.0.0.6=d');
+  t.like(config('10.0.0.6'), { node: { listen: { host: '10.0.0.6' }, zone: 'd' } });
+  await init('--remove 10.0.0.6');
+  t.deepEqual(readdirSync(join(path, '10.0.0.6')), ['encryption.key']);
+});
+
+test('an added machine gets the settings that were added to all others alike', async (t) => {
+  const { path, init, files } = newFolder(t);
+  await init('db1 db2');
+  for (const host of ['db1', 'db2']) {
+    const added = `[storage]\nencryption_key_file = "/keys/memdb"\n`;
+    const text = files()[`${host}/memdb.toml`].replace('[storage]\n', added);
+    writeFileSync(join(path, host, 'memdb.toml'), text.replace('[node]', `[node]\ndata_dir = "/${host}"`));
+  }
+  await init('--add db3');
+  t.regex(files()['db3/memdb.toml'], /\[storage\]\nencryption_key_file = "\/keys\/memdb"\n/);
+  t.notRegex(files()['db3/memdb.toml'], /data_dir/);
+});
+
+test('a replacement or removal that is refused changes nothing', async (t) => {
+  const { path, init, files } = newFolder(t);
+  await init('db1 db2 db3');
+  const inline = 'cluster = { seeds = ["db1:10000", "db2:10000", "db3:10000"] }\n';
+  writeFileSync(join(path, 'db2/memdb.toml'), inline + files()['db2/memdb.toml'].replace(/\[cluster\].*?\n\n/s, ''));
+  const before = files();
+  for (const [line, reason] of Object.entries({
+    '--replace db3': /the old and the new machine/,
+    '--replace db3=db3': /needs no new folder/,
+    '--replace db3=db1': /nothing is overwritten/,
+    '--replace db9=db4': /no folder for db9, but for db1, db2, db3/,
+    '--replace db3=db4=east': /db1 has none/,
+    '--replace db3=db4 --memory lots': /max_memory/,
+    '--replace db3=db4 --replace db2=db5': /one machine at a time/,
+    '--replace db3=db4': /db2\/memdb.toml cannot be edited.*cluster.seeds = \["db1:10000", "db2:10000", "db4:10000"\]/,
+    '--remove': /name 1 to 64/,
+    '--remove db9': /no folder for db9/,
+    '--remove db1 db2 db3': /no machine left/,
+  })) {
+    const { code, text } = await init(line);
+    t.not(code, 0, line);
+    t.regex(text, reason);
+    t.deepEqual(files(), before, line);
+  }
 });

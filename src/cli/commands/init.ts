@@ -8,14 +8,15 @@ import { showBytes } from '../../model/byte-text.js';
 import { applicationBytesWithin, dataBytesWithin, PLANNED_BYTES_MAX } from '../../model/planned-shares.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { PreparedMachine } from '../setup/cluster-folder.js';
-import { type Machine, parseAliases, parseMachines } from '../setup/machine.js';
+import type { FolderChange, PreparedMachine } from '../setup/cluster-folder.js';
+import { type Machine, parseAliases, parseMachines, parseReplacement } from '../setup/machine.js';
 import { configIn, SEEDS_MAX } from '../setup/machine-files.js';
 import { type InitAction, nextSteps } from '../setup/next-steps.js';
 
 /** With less, the runtime of a further process takes too large a part of the memory. */
 const MACHINE_BYTES_PER_CORE_MIN: number = 4 * 2 ** 30;
 const FIRST_APPLICATION_BYTES: number = 512 * 2 ** 20;
+const NOT_FOR_PRESENT_MACHINES = ['add', 'replace', 'name', 'memory', 'machineMemory', 'machineCores', 'ipv6'];
 
 interface InitOptions {
   readonly to: string;
@@ -28,6 +29,8 @@ interface InitOptions {
   readonly dropAlias?: readonly string[];
   readonly keys?: string;
   readonly add?: true;
+  readonly replace?: readonly string[];
+  readonly remove?: true;
   readonly renew?: true;
 }
 
@@ -64,37 +67,54 @@ export function registerInit(program: Command, context: CliContext): void {
     .addOption(
       new Option('--keys <file>', 'the keys file of a running cluster, which gets a new authority').conflicts([
         'add',
+        'replace',
+        'remove',
         'renew',
       ]),
     )
     .addOption(new Option('--add', 'add these machines to the cluster of that folder').conflicts('name'))
     .addOption(
-      new Option('--renew', 'make new certificates for all machines of that folder, or for the given ones').conflicts([
-        'add',
-        'name',
-        'memory',
-        'machineMemory',
-        'machineCores',
-        'ipv6',
+      new Option('--replace <old=new>', "give a machine's folder and settings to its successor, or to its new address")
+        .argParser((text, earlier: readonly string[] = []) => [...earlier, text])
+        .conflicts(['add', 'name']),
+    )
+    .addOption(
+      new Option('--remove', 'delete the folders of these machines, which have left the cluster').conflicts([
+        ...NOT_FOR_PRESENT_MACHINES,
+        'alias',
+        'renew',
       ]),
     )
-    .action(async (hosts: readonly string[], options: InitOptions) => {
-      const action = options.renew
-        ? 'renew'
-        : options.add
-          ? 'add'
-          : options.keys === undefined
-            ? 'create'
-            : 'authority';
-      const machines = await prepare(parseMachines(hosts), withSize(options), context);
+    .addOption(
+      new Option('--renew', 'make new certificates for all machines of that folder, or for the given ones').conflicts(
+        NOT_FOR_PRESENT_MACHINES,
+      ),
+    )
+    .action(async (words: readonly string[], options: InitOptions) => {
+      const action =
+        (['renew', 'add', 'replace', 'remove'] as const).find((name) => options[name] !== undefined) ??
+        (options.keys === undefined ? 'create' : 'authority');
+      const given = parseMachines(words);
+      const { machines, edited } = await prepare(given, withSize(options), context);
+      const editedText =
+        edited.length === 0 ? '' : `Updated the seeds in ${edited.join(', ')}. Running nodes need no change.\n`;
+      const document = { directory: options.to, machines: machines.map((one) => ({ ...one })), edited: [...edited] };
+      if (action === 'remove') {
+        const text = `Removed ${given.map(({ host }) => host).join(', ')} from ${options.to}.\n${editedText}`;
+        return context.report.result({ ...document, next: [], warnings: [] }, text);
+      }
       const { config, warnings: ofSettings } = configIn(machines[0].folder, context.io);
       const room = action === 'renew' ? '' : roomText(config);
       const warnings = action === 'create' ? [...ofSettings, ...warningsAbout(machines)] : [];
       for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
       const next = nextSteps(action, machines, applicationSize(config));
+      const last =
+        action === 'replace'
+          ? '\nThen give the new node the place of the lost one, with memdb replace. A machine that keeps its data has other steps: docs/guide/production.md#change-a-machines-address\n'
+          : '';
       context.report.result(
-        { directory: options.to, machines: machines.map((machine) => ({ ...machine })), next, warnings },
-        `${summary(action, machines, options.to, room)}\n\n${next.map((step) => `  ${step}\n`).join('')}`,
+        { ...document, next, warnings },
+        `${summary(action, machines, options.to, editedText + room)}\n\n${next.map((step) => `  ${step}\n`).join('')}${last}`,
       );
     });
 }
@@ -151,12 +171,15 @@ function applicationSize({ node, storage }: MemDbConfig): string {
 
 async function prepare(
   machines: readonly Machine[],
-  { to, add, renew, alias: aliases = [], dropAlias, keys, ...settings }: InitOptions,
+  { to, add, replace, remove, renew, alias: aliases = [], dropAlias, keys, ...settings }: InitOptions,
   { io }: CliContext,
-): Promise<PreparedMachine[]> {
+): Promise<FolderChange> {
   if (to === '') throw new CliError('usage', ExitCode.usage, '--to must name a folder');
   if (dropAlias !== undefined && !renew) throw new CliError('usage', ExitCode.usage, '--drop-alias needs --renew');
-  if (!renew && (machines.length === 0 || machines.length > SEEDS_MAX)) {
+  if (replace !== undefined && replace.length + machines.length > 1)
+    throw new CliError('usage', ExitCode.usage, '--replace takes one machine at a time, as in 10.0.0.3=10.0.0.5');
+  const replacement = replace && parseReplacement(replace[0]);
+  if (!renew && !replace && (machines.length === 0 || machines.length > SEEDS_MAX)) {
     const message = `name 1 to ${SEEDS_MAX} machines at a time, such as 10.0.0.1 10.0.0.2 10.0.0.3`;
     throw new CliError('usage', ExitCode.usage, message);
   }
@@ -164,6 +187,8 @@ async function prepare(
   const folder = new (await import('../setup/cluster-folder.js')).ClusterFolder(to, io);
   const hosts = machines.map(({ host }) => host);
   if (renew) return await folder.renew(hosts, aliases, dropAlias ?? []);
+  if (remove) return await folder.remove(hosts);
+  if (replacement) return await folder.replace(...replacement, { ...settings, aliases });
   if (add) return await folder.add(machines, { ...settings, aliases });
   return await folder.create(
     { name: 'memdb', memory: 'auto', processes: 1, ipv6: false, ...settings, founders: hosts, aliases },
@@ -180,7 +205,7 @@ function warningsAbout(machines: readonly PreparedMachine[]): string[] {
   return warnings;
 }
 
-function summary(action: InitAction, machines: readonly PreparedMachine[], directory: string, room: string): string {
+function summary(action: InitAction, machines: readonly PreparedMachine[], directory: string, details: string): string {
   const folders = machines.map(({ folder }) => folder).join(', ');
   const aliases = [...new Set(machines.flatMap((machine) => machine.aliases))];
   const condition =
@@ -188,8 +213,8 @@ function summary(action: InitAction, machines: readonly PreparedMachine[], direc
       ? `once ${join(directory, 'ca.pem')} is appended to the ca.pem of every machine and client`
       : 'with the package of MemDB installed on each machine';
   return `${action === 'renew' ? 'Renewed the certificates in' : 'Wrote'} ${folders}.
-${room}The certificates expire on ${machines[0].expiresAt.slice(0, 10)}${aliases.length === 0 ? '' : `, and also name ${aliases.join(', ')}`}.
-Keep ${directory} secret and safe: --add and --renew need it, and its ca.key belongs on none of the machines.
+${details}The certificates expire on ${machines[0].expiresAt.slice(0, 10)}${aliases.length === 0 ? '' : `, and also name ${aliases.join(', ')}`}.
+Keep ${directory} secret and safe: later changes need it, and its ca.key belongs on none of the machines.
 
 Next, ${condition}:`;
 }

@@ -13,9 +13,10 @@ export function registerInstall(program: Command, context: CliContext): void {
     .argument('<folder>', 'the folder that memdb init wrote for this machine')
     .option('--start', 'then let systemd start the node, now and at every boot')
     .action(async (folder: string, { start }: { readonly start?: true }) => {
-      const { installed, kept, backups, lostNames } = await installFolder(folder, context.io);
+      const { installed, kept, hasNewFounders, backups, lostNames } = await installFolder(folder, context.io);
       const lines = [`installed ${installed.join(', ')} in ${INSTALLED}`];
       if (backups.length > 0) lines.push(`the replaced files are kept as ${backups.join(', ')}`);
+      if (hasNewFounders) lines.push(`${INSTALLED}/memdb.toml has got the seeds and founders of ${folder}`);
       for (const name of kept) lines.push(`${INSTALLED}/${name} differs from the one in ${folder}, and stays as it is`);
       if (lostNames.length > 0)
         lines.push(

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import type { MemDbConfig } from '../../config/config.js';
+import { savedText } from '../../config/saved-text.js';
 import { loadKeys } from '../../daemon/load-keys.js';
 import { faultsOfNodeCertificate, loadNodeTls } from '../../daemon/node-tls.js';
 import { namesIn } from '../../platform/disk/file-calls.js';
@@ -7,6 +8,8 @@ import { backUpFile, makeFolder, type Owner, replaceFile } from '../../platform/
 import { canListenOn, findUser } from '../../platform/this-machine.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
+import { withSettings } from './edit-settings.js';
+import { founderSettings, foundersOf } from './founders.js';
 import { hostsOfCertificate } from './machine.js';
 import { configIn, INSTALLED, isSecret, MACHINE_FILES, type MachineFile, modeOf } from './machine-files.js';
 
@@ -15,6 +18,8 @@ export interface Installation {
   readonly installed: readonly MachineFile[];
   /** The files that stay as they are, although the folder has others. */
   readonly kept: readonly MachineFile[];
+  /** Whether a `memdb.toml` that stays has got the founders of the folder. */
+  readonly hasNewFounders: boolean;
   /** The paths under which replaced files are kept. */
   readonly backups: readonly string[];
   /** The names that the former certificate had, and the new one lacks. */
@@ -23,7 +28,8 @@ export interface Installation {
 
 /**
  * Installs a machine's folder in `/etc/memdb`, after all checks have passed. A machine that trusts the folder's authority
- * already gets only the certificate and what it lacks, since its settings and access keys may have changed since.
+ * already gets only the certificate and what it lacks, since its settings and access keys may have changed since. If it has no data, it
+ * also gets the folder's founders, since it may have to form the cluster again.
  */
 export async function installFolder(folder: string, io: CliIo): Promise<Installation> {
   const owner = userOfNode();
@@ -37,12 +43,19 @@ export async function installFolder(folder: string, io: CliIo): Promise<Installa
   const isMember = has('ca.pem') && present('ca.pem').includes(given('ca.pem'));
   const stays = (name: MachineFile): boolean => isMember && has(name) && name !== 'cert.pem' && name !== 'key.pem';
   const { config } = configIn(stays('memdb.toml') ? INSTALLED : folder, io);
-  const [own, ofFolder] = [config, configIn(folder, io).config].map(({ node }) => node.advertise.host);
+  const wanted = configIn(folder, io).config;
+  const [own, ofFolder] = [config, wanted].map(({ node }) => node.advertise.host);
   const moved = `${join(INSTALLED, 'memdb.toml')} is for ${own}, and ${folder} for ${ofFolder}. If this machine has a new address, replace it in that file, and install again`;
   await checkFolder(folder, config, io, own === ofFolder ? undefined : moved);
   if (!isMember) {
     checkNoData(config);
     if (has('memdb.toml')) checkNoData(configIn(INSTALLED, io).config);
+  }
+  const configFile = join(INSTALLED, 'memdb.toml');
+  const hasNewFounders = !hasData(config) && `${foundersOf(config)}` !== `${foundersOf(wanted)}`;
+  if (hasNewFounders) {
+    const settings = founderSettings(foundersOf(wanted), wanted.cluster.seeds);
+    replaceFile(configFile, withSettings(configFile, savedText(present('memdb.toml')), settings), modeOf('memdb.toml'));
   }
 
   const differing = MACHINE_FILES.filter((name) => has(name) && !present(name).equals(given(name)));
@@ -55,7 +68,7 @@ export async function installFolder(folder: string, io: CliIo): Promise<Installa
   makeFolder(INSTALLED, 0o755);
   for (const name of installed)
     replaceFile(join(INSTALLED, name), given(name), modeOf(name), isSecret(name) ? owner : undefined);
-  return { installed, kept: differing.filter(stays), backups, lostNames };
+  return { installed, kept: differing.filter(stays), hasNewFounders, backups, lostNames };
 }
 
 function userOfNode(): Owner {
@@ -77,10 +90,14 @@ async function checkFolder(folder: string, config: MemDbConfig, io: CliIo, moved
   if (faults.length > 0) refuse([...faults, ...(moved === undefined ? [] : [moved])].join('\n'));
 }
 
-function checkNoData({ node: { dataDir } }: MemDbConfig): void {
-  if (namesIn(dataDir).every((name) => name === 'lost+found')) return;
+function hasData({ node }: MemDbConfig): boolean {
+  return namesIn(node.dataDir).some((name) => name !== 'lost+found');
+}
+
+function checkNoData(config: MemDbConfig): void {
+  if (!hasData(config)) return;
   refuse(
-    `${dataDir} is not empty, and ${INSTALLED} does not trust this folder's authority. If that is a new one for the same cluster, append the folder's ca.pem to ${join(INSTALLED, 'ca.pem')} on every machine first. To give up the node that has run here, stop it, and move that data away`,
+    `${config.node.dataDir} is not empty, and ${INSTALLED} does not trust this folder's authority. If that is a new one for the same cluster, append the folder's ca.pem to ${join(INSTALLED, 'ca.pem')} on every machine first. To give up the node that has run here, stop it, and move that data away`,
   );
 }
 

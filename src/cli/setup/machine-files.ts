@@ -1,8 +1,10 @@
 import { dirname, join } from 'node:path';
-import { formatAddress } from '../../config/address.js';
+import { formatAddress, parseAddress } from '../../config/address.js';
+import type { MemDbConfig } from '../../config/config.js';
 import { type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import { type Settings, settingsIn, withSettings } from './edit-settings.js';
 import { isAddress, type Machine } from './machine.js';
 
 /** Where a machine's folder is installed. */
@@ -24,7 +26,7 @@ export interface ClusterPlan {
   readonly processes: number;
   /** Whether machines with a name listen on IPv6 too. */
   readonly ipv6: boolean;
-  /** The hosts that form the cluster. */
+  /** The hosts that form the cluster. One that has no folder any more keeps a place for a later machine. */
   readonly founders: readonly string[];
   /** The further names and addresses in every certificate. */
   readonly aliases: readonly string[];
@@ -42,8 +44,7 @@ export function modeOf(file: string): number {
 export function configText(plan: ClusterPlan, { host, zone }: Machine, others: readonly Machine[]): string {
   const quote = (text: string): string => JSON.stringify(text);
   const at = (host: string, port: number): string => quote(formatAddress({ host, port }));
-  // On its own machine a name often stands for a loopback address, as Debian's /etc/hosts has it.
-  const local = isAddress(host) ? host : plan.ipv6 ? '::' : '0.0.0.0';
+  const local = listeningHostOf(host, plan.ipv6);
   const seeds = [...new Set([...plan.founders, ...others.map((other) => other.host)])].slice(0, SEEDS_MAX);
   const text = `# The configuration of the node on ${host}, made by \`memdb init\`.
 # \`memdb server --print-config\` shows all settings, and \`memdb server --check-config\` checks an edit.
@@ -76,8 +77,51 @@ ca = "${INSTALLED}/ca.pem"
 listen = ${at(local, 6379)}
 sentinel_listen = ${at(local, 26_379)}
 `;
-  loadConfig({ file: { name: 'memdb init', text }, machine: { hostName: host } });
+  configOf('memdb init', text, host);
   return text;
+}
+
+/** On its own machine a name often stands for a loopback address, as Debian's /etc/hosts has it. */
+function listeningHostOf(host: string, ipv6: boolean): string {
+  return isAddress(host) ? host : ipv6 ? '::' : '0.0.0.0';
+}
+
+/** The `memdb.toml` of the machine `from`, for the machine `to` that takes its place. All else in it stays, but for `changes`. */
+export function movedConfigText(
+  file: string,
+  text: string,
+  [from, to]: readonly [string, Machine],
+  ipv6: boolean,
+  changes: Settings,
+): string {
+  const addresses = [...settingsIn(text)].flatMap(([name, value]) => {
+    const address = typeof value === 'string' ? parseAddress(value) : undefined;
+    const isDialed = name.endsWith('advertise');
+    const isOwn = address?.host === from || (!isDialed && address?.host === listeningHostOf(from, ipv6));
+    const host = isDialed ? to.host : listeningHostOf(to.host, ipv6);
+    return address !== undefined && isOwn ? [[name, formatAddress({ ...address, host })] as const] : [];
+  });
+  const renamed = text.replace(`the node on ${from},`, `the node on ${to.host},`);
+  return withSettings(file, renamed, new Map([...addresses, ['node.zone', to.zone], ...changes]));
+}
+
+/** The settings that were added to the configurations of all these machines alike, and that a `generated` one lacks. */
+export function commonSettings(
+  machines: readonly { readonly host: string; readonly text: string }[],
+  generated: string,
+): Settings {
+  const [own, first, ...others] = [generated, ...machines.map(({ text }) => text)].map(settingsIn);
+  const isCommon = (name: string, value: unknown): boolean =>
+    others.every((other) => `${other.get(name)}` === `${value}`) &&
+    // With a single machine, nothing else tells which of its settings are its own.
+    name !== 'node.host' &&
+    parseAddress(`${value}`)?.host !== machines[0].host;
+  return new Map([...(first ?? [])].filter(([name, value]) => !own.has(name) && isCommon(name, value)));
+}
+
+/** Throws `ConfigError` if a node on `host` would. */
+export function configOf(file: string, text: string, host: string): MemDbConfig {
+  return loadConfig({ file: { name: file, text }, machine: { hostName: host } }).config;
 }
 
 /** Reads the `memdb.toml` in a folder as the service would, which does not have this command's environment. */

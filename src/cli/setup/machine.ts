@@ -22,6 +22,16 @@ export function parseMachines(words: readonly string[]): Machine[] {
   return machines;
 }
 
+/** Reads the value of `--replace`: `OLD=NEW` or `OLD=NEW=ZONE`. */
+export function parseReplacement(text: string): readonly [old: string, successor: Machine] {
+  const [old, successor] = text.split(/=(.*)/s);
+  if (successor === undefined) refuse('--replace takes the old and the new machine, as in 10.0.0.3=10.0.0.5');
+  const [host, machine] = [parseHost(old), parseMachine(successor)];
+  if (host === machine.host)
+    refuse(`a new machine at the address ${host} needs no new folder: install the one that is there`);
+  return [host, machine];
+}
+
 /** Reads the value of `--alias`, in which commas part several. A name may begin with `*.`. */
 export function parseAliases(text: string, earlier: readonly string[] = []): string[] {
   const parse = (word: string): string => (word.startsWith('*.') ? `*.${parseHost(word.slice(2))}` : parseHost(word));

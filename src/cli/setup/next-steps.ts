@@ -2,7 +2,7 @@ import { basename } from 'node:path';
 import type { PreparedMachine } from './cluster-folder.js';
 
 /** What `memdb init` has done. */
-export type InitAction = 'create' | 'add' | 'renew' | 'authority';
+export type InitAction = 'create' | 'add' | 'replace' | 'remove' | 'renew' | 'authority';
 
 /** The shell commands that put the folders to use. `applicationSize` is a limit for which a new cluster has room. */
 export function nextSteps(action: InitAction, machines: readonly PreparedMachine[], applicationSize: string): string[] {

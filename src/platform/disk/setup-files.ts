@@ -1,4 +1,16 @@
-import { chmodSync, chownSync, existsSync, linkSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
 
 /** A user and group of this machine. */
 export interface Owner {
@@ -9,6 +21,16 @@ export interface Owner {
 /** Makes a folder and its parents. A folder that exists keeps its mode. */
 export function makeFolder(path: string, mode: number): void {
   if (mkdirSync(path, { recursive: true, mode }) !== undefined) chmodSync(path, mode);
+}
+
+export function moveFolder(from: string, to: string): void {
+  renameSync(from, to);
+}
+
+/** Deletes these files of a folder, and the folder if it has no others. */
+export function removeFiles(folder: string, names: readonly string[]): void {
+  for (const name of names) rmSync(join(folder, name), { force: true });
+  if (readdirSync(folder).length === 0) rmdirSync(folder);
 }
 
 /** Writes a new file. Throws if it exists. */

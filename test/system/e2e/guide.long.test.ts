@@ -40,3 +40,23 @@ says 'the node did not start' on memdb install new/10.0.0.1 --start
 refuses 'does not name 10.0.0.1' new/10.0.0.2`,
   );
 });
+
+test('a machine that is used again gets the founders of its folder once it has no data, and keeps its other settings', async (t) => {
+  await runOnSite(
+    t,
+    `machine 10.0.0.1 10.0.0.1/24
+init() { memdb init "$@" --to /opt/machines/10.0.0.1/orders; }
+on() { ssh 10.0.0.1 "$@"; }
+init 10.0.0.1 10.0.0.2 10.0.0.3
+on memdb install orders/10.0.0.1
+on "echo '# edited' >> /etc/memdb/memdb.toml"
+init --replace 10.0.0.3=10.0.0.5
+on mkdir -p /var/lib/memdb/log
+on memdb install orders/10.0.0.1
+says '^seeds = .*10.0.0.3' on cat /etc/memdb/memdb.toml
+on rmdir /var/lib/memdb/log
+says 'has got the seeds and founders' on memdb install orders/10.0.0.1
+says '^seeds = .*10.0.0.2:10000", "10.0.0.5:10000"]$' on cat /etc/memdb/memdb.toml
+says '^# edited$' on cat /etc/memdb/memdb.toml`,
+  );
+});
