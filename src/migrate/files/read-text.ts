@@ -1,8 +1,17 @@
-import type { TextDecoder } from 'node:util';
-import { decoderOfSavedFile } from '../../config/saved-text.js';
+// The decoder of Node.js departs from the Encoding Standard for Korean, Big5 and Shift JIS.
+import { getBOMEncoding, TextDecoder } from '@exodus/bytes/encoding.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 const BYTE_ORDER_MARK_BYTES_MAX = 3;
+/** The names that Windows and Python give to code pages, and that the Encoding Standard lacks. */
+const CODE_PAGES: ReadonlyMap<string, string> = new Map([
+  ['cp932', 'shift_jis'],
+  ['cp936', 'gbk'],
+  ['cp949', 'euc-kr'],
+  ['cp950', 'big5'],
+]);
+
+type Decoder = InstanceType<typeof TextDecoder>;
 
 /**
  * Decodes a file piece by piece, dropping its byte order mark. The mark overrides the `encoding` from the user.
@@ -15,11 +24,11 @@ export async function* readText(
   encoding: string | undefined,
   file: string,
 ): AsyncGenerator<string, void, undefined> {
-  let decoder: TextDecoder | undefined;
+  let decoder: Decoder | undefined;
   let lines = 1;
   const decode = (bytes: Uint8Array | undefined): string => {
     try {
-      const text = (decoder as TextDecoder).decode(bytes, { stream: bytes !== undefined });
+      const text = (decoder as Decoder).decode(bytes, { stream: bytes !== undefined });
       for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) lines++;
       return text;
     } catch (error) {
@@ -45,9 +54,11 @@ export async function* readText(
   yield decode(undefined);
 }
 
-function decoderOf(start: Uint8Array, encoding: string | undefined): TextDecoder {
+function decoderOf(start: Uint8Array, encoding = 'utf-8'): Decoder {
   try {
-    return decoderOfSavedFile(start, true, encoding);
+    return new TextDecoder(getBOMEncoding(start) ?? CODE_PAGES.get(encoding.toLowerCase()) ?? encoding, {
+      fatal: true,
+    });
   } catch (error) {
     const message = `there is no encoding "${encoding}": try utf-8, utf-16le, windows-1252 or shift_jis`;
     throw new CliError('usage', ExitCode.usage, message, error);

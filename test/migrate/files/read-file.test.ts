@@ -191,6 +191,19 @@ test('a byte order mark overrides --encoding', async (t) => {
   t.deepEqual(await read(t, 'any', '\ufeff{"key":"a","value":1}\n\ufeff{"key":"b","value":2}'), ['a=1', 'b=2']);
 });
 
+test('East Asian code pages are decoded as the Encoding Standard says, also under the names of Windows', async (t) => {
+  for (const [labels, hex, text] of [
+    [['euc-kr', 'windows-949', 'CP949'], '94eeb0a1', '뷁가'],
+    [['big5', 'cp950'], '9df7a4a4', '咗中'],
+    [['shift_jis', 'cp932'], '87401a', '①\x1a'],
+    [['gbk', 'cp936'], 'd6d080', '中€'],
+  ] as const) {
+    const table = Buffer.concat([Buffer.from('key,value\na,'), Buffer.from(hex, 'hex')]);
+    for (const label of labels) t.deepEqual(await read(t, 'any', table, label), [`a=${text}`], label);
+  }
+  await t.throwsAsync(read(t, 'any', Buffer.from('key,value\na,\x94', 'latin1'), 'euc-kr'), { message: /not EUC-KR/ });
+});
+
 test('import reads near and distant expiry times in common formats, and refuses an invalid date', async (t) => {
   const rows = [
     'a,1,2027-01-01 02:00:00+01,',
