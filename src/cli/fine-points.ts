@@ -144,6 +144,9 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     An RDB file is read twice, and nothing of a damaged one is stored. In a pipe, damage is noticed only at the end,
     when keys have been stored. Some JSON lines are stored only when the input ends, and counters are slow to import.
 
+    A space that has keys or an expiry which the file lacks is refused, unless --merge-spaces, --replace-spaces or
+    --mirror says what becomes of those. --if-absent adds keys to an existing space only with --merge-spaces.
+
     --if-absent never replaces a value, and is slower for that. With --database, all keys must come
     from one database. With --app, --atomic has no effect.`,
   compare: `

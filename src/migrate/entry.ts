@@ -1,12 +1,4 @@
-import {
-  bytesOfBase64,
-  byteText,
-  type CounterParts,
-  isWellFormed,
-  parseDurationMs,
-  parseExpiresAtMs,
-} from '@memdb/protocol';
-import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
+import { bytesOfBase64, byteText, type CounterParts, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { bytesOfElement, type CollectionPart, type PartType } from './collection-part.js';
 import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
 import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber, placeOf } from './key-address.js';
@@ -24,7 +16,7 @@ export interface StringEntry extends KeyAddress {
 /** A key with a string, or a part of a key with a collection. */
 export type KeyEntry = StringEntry | CollectionPart;
 
-/** What all parts of a space have in common. Its `key` is the name of the space. */
+/** What a space has beside its keys. Its `key` is its name. That of the last part counts, since any line of a file may have the expiry. */
 export interface SpaceHead extends KeyAddress {
   /** Expiry time in Unix milliseconds; undefined for a space that does not expire. */
   readonly expiresAtMs: number | undefined;
@@ -32,7 +24,7 @@ export interface SpaceHead extends KeyAddress {
   readonly isRelative?: true;
 }
 
-/** Some keys of a space, at least one. A space travels as consecutive parts, as a collection does. */
+/** Some keys of a space; none only if the space has none. A space travels as consecutive parts, as a collection does. */
 export interface SpacePart extends SpaceHead {
   readonly kind: 'space';
   /** The parts of a collection follow each other, also from one part of the space into the next. Each has its expiry. */
@@ -40,6 +32,22 @@ export interface SpacePart extends SpaceHead {
   /** Counted from 1. */
   readonly number: number;
   readonly hasMore: boolean;
+  /** In the last part: how many keys of the source are left out, since they have expired. */
+  readonly expiredKeys?: number;
+  /** In the last part: how many keys of the space the cluster has as they are. */
+  readonly unchangedKeys?: number;
+}
+
+/** Whether the entry is a string, or the first part of a collection or space. */
+export function beginsKey(entry: StoreEntry): boolean {
+  return entry.kind === 'key' || entry.number === 1;
+}
+
+/** Whether there is nothing left to store of a string, a whole collection, or a space as far as it is known. */
+export function hasExpired(entry: StoreEntry, nowMs: number): boolean {
+  return (
+    (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs || (entry.kind === 'space' && entry.entries.length === 0)
+  );
 }
 
 /** A part of what one key holds. */
@@ -66,11 +74,11 @@ export type Entry = StoreEntry | CounterEntry | { readonly kind: 'library'; read
 
 /**
  * One item read from an import source, with its location for messages: an entry, the reason why it is invalid or cannot
- * be read, or a key of a type that MemDB lacks.
+ * be read, or a key of a type that MemDB lacks. The rejection of a space has the number of its `keys`.
  */
 export type EntryOrRejection = { readonly place: string } & (
-  | { readonly entry: Entry; readonly beginsExport?: true }
-  | { readonly reason: string; readonly address?: KeyAddress; readonly hasChanged?: true }
+  | { readonly entry: Entry; readonly beginsFurtherExport?: true }
+  | { readonly reason: string; readonly address?: KeyAddress; readonly hasChanged?: true; readonly keys?: number }
   | { readonly otherType: string; readonly address: KeyAddress }
 );
 
@@ -108,8 +116,6 @@ export interface CounterEntry {
   readonly expiresAtMs?: number;
 }
 
-const SPACE_FIELD_NAMES: readonly string[] = ['space', 'spacebase64', 'spaceexpiresat'];
-
 /** The field names of strings and counters, in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
 const FIELD_NAMES: readonly string[] = [
   'key',
@@ -123,7 +129,6 @@ const FIELD_NAMES: readonly string[] = [
   'expiresat',
   'ttl',
   'ttlms',
-  ...SPACE_FIELD_NAMES,
 ];
 
 /** Normalizes a field name, so that "Expires at" and "expires_at" both mean `expiresAt`. */
@@ -131,7 +136,7 @@ export function normalizeFieldName(text: string): string {
   return text.toLowerCase().replaceAll(/[\s_-]/g, '');
 }
 
-export function isFieldName(name: string): boolean {
+export function isEntryField(name: string): boolean {
   return FIELD_NAMES.includes(name);
 }
 
@@ -139,45 +144,11 @@ export function isFieldName(name: string): boolean {
 export const FIELDS_ADVICE =
   'import takes key (or keyBase64, counter) and value (or valueBase64), and ttl (such as 10m) or expiresAt (such as 2027-01-31T12:00:00Z)';
 
-/**
- * Makes an entry from fields with normalized names. Returns an error message if they are invalid. A key of a space gives a space with
- * only that key.
- */
-export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
-  const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
-  if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
-  return SPACE_FIELD_NAMES.some((name) => fields.has(name))
-    ? spaceFromFields(fields, nowMs)
-    : ownEntryFromFields(fields, nowMs);
-}
-
-function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: number): SpacePart | string {
-  if (fields.has('space') === fields.has('spacebase64')) return 'it needs either space or spaceBase64';
-  const key = bytesOfField(fields, 'space');
-  if (key === undefined) return 'spaceBase64 is not base64';
-  if (key.length === 0) return 'its space is empty';
-  const store = fields.get('store')?.trim().toLowerCase() || undefined;
-  if (
-    (store ?? 'main') !== 'main' ||
-    (fields.get('database')?.trim() || '0') !== '0' ||
-    placeOf({ key }).database !== 0
-  )
-    return 'a space belongs to the main store, which has no databases';
-  const time = fields.get('spaceexpiresat')?.trim() || undefined;
-  const expiresAtMs = time === undefined ? undefined : parseExpiresAtMs(time);
-  if (typeof expiresAtMs === 'string') return `spaceExpiresAt "${time}" ${expiresAtMs}`;
-  // The keys of a space may have the names of those of an atomic database.
-  const own = [...fields].filter(([name]) => !SPACE_FIELD_NAMES.includes(name) && name !== 'store');
-  const inner = ownEntryFromFields(new Map([...own, ['database', `${PARTITIONED_DATABASES}`]]), nowMs);
-  if (isCounter(fields)) return 'a space has no counters';
-  if (typeof inner === 'string') return inner;
-  if (inner.kind !== 'key' && inner.kind !== 'collection') return 'a space has only keys';
-  const mark = store === 'main' && { isOfMainStore: true as const };
-  const entries = [{ ...inner, database: undefined }];
-  return { kind: 'space', key, expiresAtMs, ...mark, entries, number: 1, hasMore: false };
-}
-
-function ownEntryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
+/** Makes a key, a counter or a library from fields with normalized names. Returns an error message if they are invalid. */
+export function entryFromFields(
+  fields: ReadonlyMap<string, string>,
+  nowMs: number,
+): Exclude<Entry, SpacePart> | string {
   if (fields.has('library') || fields.has('librarybase64')) {
     const code = fields.size === 1 ? bytesOfField(fields, 'library') : undefined;
     return code === undefined
@@ -186,7 +157,7 @@ function ownEntryFromFields(fields: ReadonlyMap<string, string>, nowMs: number):
   }
   // Exports of release 0.8.0 say how much serial adds have made of a value.
   const further = isCounter(fields) ? [...PART_FIELD_NAMES, 'serial'] : PART_FIELD_NAMES;
-  const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !further.includes(name));
+  const unknown = [...fields.keys()].find((name) => !isEntryField(name) && !further.includes(name));
   if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
   const named = ['key', 'keybase64', 'counter', 'counterbase64'].filter((name) => fields.has(name));
   if (named.length !== 1) return `it needs one of key, keyBase64 and counter: ${FIELDS_ADVICE}`;
@@ -229,7 +200,7 @@ function ownEntryFromFields(fields: ReadonlyMap<string, string>, nowMs: number):
   return typeof expiry === 'string' ? expiry : { kind: 'key', ...address, value, ...expiry };
 }
 
-function isCounter(fields: ReadonlyMap<string, string>): boolean {
+export function isCounter(fields: ReadonlyMap<string, string>): boolean {
   return fields.has('counter') || fields.has('counterbase64');
 }
 
@@ -250,7 +221,7 @@ function expiryFromFields(
   return { expiresAtMs, ...(isRelative && { isRelative }) };
 }
 
-function bytesOfField(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {
+export function bytesOfField(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {
   const text = fields.get(name);
   return text === undefined ? bytesOfBase64(fields.get(`${name}base64`) ?? '') : Buffer.from(text);
 }

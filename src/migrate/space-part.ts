@@ -3,7 +3,7 @@ import { bytesOfEntry, type KeyEntry, type SpaceHead, type SpacePart } from './e
 
 /** Collects the keys of one space into parts. */
 export class SpaceBuilder {
-  readonly head: SpaceHead;
+  head: SpaceHead;
   #entries: KeyEntry[] = [];
   #elements = 0;
   #bytes = 0;
@@ -17,21 +17,20 @@ export class SpaceBuilder {
   add(entry: KeyEntry): SpacePart | undefined {
     const [elements, bytes] = [entry.kind === 'key' ? 1 : 1 + entry.elements.length, bytesOfEntry(entry)];
     const isFull = this.#elements + elements > PART_ELEMENTS || this.#bytes + bytes > PART_BYTES;
-    const full = isFull ? this.#takePart(true) : undefined;
+    const full = isFull && this.#entries.length > 0 ? this.#takePart(true) : undefined;
     this.#entries.push(entry);
     this.#elements += elements;
     this.#bytes += bytes;
     return full;
   }
 
-  /** Returns the last part, unless there was no key at all. */
-  finish(): SpacePart | undefined {
+  /** Returns the last part. */
+  finish(): SpacePart {
     return this.#takePart(false);
   }
 
-  #takePart(hasMore: boolean): SpacePart | undefined {
+  #takePart(hasMore: boolean): SpacePart {
     const entries = this.#entries;
-    if (entries.length === 0) return undefined;
     this.#entries = [];
     this.#elements = 0;
     this.#bytes = 0;
@@ -39,6 +38,7 @@ export class SpaceBuilder {
   }
 }
 
+/** Yields nothing for a space without keys. */
 export function* partsOfSpace(head: SpaceHead, entries: Iterable<KeyEntry>): Generator<SpacePart, void> {
   const builder = new SpaceBuilder(head);
   for (const entry of entries) {
@@ -46,5 +46,5 @@ export function* partsOfSpace(head: SpaceHead, entries: Iterable<KeyEntry>): Gen
     if (full !== undefined) yield full;
   }
   const last = builder.finish();
-  if (last !== undefined) yield last;
+  if (last.entries.length > 0) yield last;
 }

@@ -222,11 +222,14 @@ seeded('export, import and compare carry a whole application to another name', a
     'counter "visits": its value is 7 in the source, 8 in MemDB',
   ]);
   await run(`compare ${file} --app staging --from-database 1 --database 1 --prefix t:s`);
-  t.like(await json(`import ${file} --app staging --if-absent --prefix t:`), { keys: 1, kept: 11 });
+  t.like(await json(`import ${file} --app staging --if-absent --merge-spaces --prefix t:`), { keys: 1, kept: 11 });
   t.like(await json(`import ${file} --app staging --mirror --yes`), { removed: 1, unchanged: 14 });
   await run(`compare ${file} --app staging`);
   t.regex(await errors(`import ${file} --app staging --database 0 --prefix only`, 1), /--from-database/);
-  t.like(await json(`import ${file} --app staging --from-database 1 --database 0`), { keys: 7, counters: 0 });
+  t.like(await json(`import ${file} --app staging --from-database 1 --database 0 --replace-spaces`), {
+    keys: 7,
+    counters: 0,
+  });
   const mixed = await exported('--app staging --prefix only --counter visits');
   t.regex(await errors(`import ${mixed}`, 1), /would meet in database 0/);
   await run(`import ${mixed} --atomic`);

@@ -1,11 +1,9 @@
 import { readTenants, writeTenants } from '../backup/tenants.js';
 import { all, staged } from '../client/support/staged.js';
-import { application, fileWith } from './sim-application.js';
+import { application, fileWith, linesOf } from './sim-application.js';
 
 const NAMES = ['t1', 't10', 'large'];
 const of = (app: string): string[] => NAMES.map((name) => `${app}:${name}`);
-const linesOf = (...lines: (object | string)[]): string =>
-  lines.map((line) => `${typeof line === 'string' ? line : JSON.stringify(line)}\n`).join('');
 
 staged('spaces are exported, imported into another application, compared and mirrored', {}, async (t, stage) => {
   const [shop, copy] = [await application(stage, 'shop'), await application(stage, 'copy')];
@@ -16,7 +14,7 @@ staged('spaces are exported, imported into another application, compared and mir
   t.is(exported.code, 0);
   t.regex(exported.text, /^\{"store":"main","space":"t1","key":"plan","value":"pro"[,}]/m);
   const run = (...words: string[]) => copy.memdb([words[0], 'f.jsonl', ...words.slice(1)], fileWith(exported.text));
-  t.like(await run('import'), { code: 0, text: '4 keys stored\n' });
+  t.like(await run('import'), { code: 0, text: '2512 keys stored (2511 keys in 3 spaces)\n' });
   t.deepEqual(Object.values(await readTenants(stage.db, of('copy'))), saved);
   t.like(await run('compare'), { code: 0 });
 
@@ -25,14 +23,14 @@ staged('spaces are exported, imported into another application, compared and mir
   await copy.db.space('t2').set('plan', 'free');
   const { code, text } = await run('compare');
   t.is(code, 3);
-  t.regex(text, /key "large": its key "log": its length is 2500 in the source, 2499 in MemDB/);
-  t.regex(text, /key "t1": its key "extra": only in MemDB/);
-  t.regex(text, /key "t2": only in MemDB\n.*3 differences/s);
+  t.regex(text, /space "large", key "log": its length is 2500 in the source, 2499 in MemDB/);
+  t.regex(text, /space "t1", key "extra": only in MemDB/);
+  t.regex(text, /space "t2", key "plan": only in MemDB\n2512 keys .* 3 differences/s);
   t.like(await run('compare', '--space', 't10'), { code: 0 });
-  t.regex((await run('import', '--if-absent')).text, /4 existed/);
-  t.regex((await run('import', '--space', 't1')).text, /^1 key stored/m);
+  t.regex((await run('import', '--if-absent')).text, /2512 existed/);
+  t.regex((await run('import', '--space', 't1', '--replace-spaces')).text, /^4 keys stored .*; 1 removed/m);
   t.regex((await run('import', '--space', 't')).text, /has no whole space "t"/);
-  t.regex((await run('import', '--mirror', '--yes')).text, /1 key stored; 3 unchanged; 1 removed/);
+  t.regex((await run('import', '--mirror', '--yes')).text, /^1 key stored .*; 2511 unchanged; 1 removed/m);
   t.deepEqual(Object.values(await readTenants(stage.db, of('copy'))), saved);
   t.deepEqual((await all(copy.db.keys())).sort(), ['large', 'plain', 't1', 't10']);
 
@@ -41,7 +39,7 @@ staged('spaces are exported, imported into another application, compared and mir
   t.like(await shop.memdb(['export', '--space', 't']), { code: 3 });
   const rdb = await shop.memdb(['export', '--format', 'rdb', '--store', 'main']);
   t.is(rdb.code, 1);
-  t.regex(rdb.text, /plain.*3 spaces left out, since Redis has no such type: (?=.*"t10")/s);
+  t.regex(rdb.text, /plain.*3 spaces with 2511 keys left out, since Redis has no such type: (?=.*"t10")/s);
 });
 
 staged('an export has each space from one moment, with a dead node', { nodes: 3 }, async (t, stage) => {
@@ -109,13 +107,17 @@ staged('an import stores a space whole or not at all', {}, async (t, stage) => {
       linesOf({ ...line('a', '1'), 'export:begins': null }, { ...plain, 'export:begins': null, 'export:ends': null }),
       /cut off/,
     ],
+    [
+      linesOf(line('a', '1', { spaceExpiresAt: 4e9 }), line('a', '2', { spaceExpiresAt: 4e9 + 1 })),
+      /another spaceExpiresAt/,
+    ],
     [linesOf(line('a', '1'), part(1, true)), /last part of a collection is missing/],
     [linesOf(part(1, true), part(3, false)), /missing before line 2/],
     [linesOf(line('a', '1'), line('a', '2', { value: 'x'.repeat(40_000) })), /the space "a" is not stored/],
     [linesOf(line('a', '1', { database: 16 })), /belongs to the main store/],
     [linesOf({ store: 'main', key: 'a', value: 'v' }), /space/],
   ] as const) {
-    const { code, text } = await memdb(['import', 'f.jsonl'], fileWith(file));
+    const { code, text } = await memdb(['import', 'f.jsonl', '--replace-spaces'], fileWith(file));
     t.is(code, 1, text);
     t.regex(text, reason);
     t.deepEqual([await all(db.space('a').keys()), await all(db.spaces())], [['old'], ['a']]);
@@ -126,7 +128,10 @@ staged('an import stores a space whole or not at all', {}, async (t, stage) => {
   t.deepEqual([await all(db.space('a').keys()), await all(db.space('c').keys())], [['old'], ['1']]);
   const ofPipe = await memdb(['import', '-'], { ...apart, isFile: () => false });
   t.regex(`${ofPipe.code} ${ofPipe.text}`, /^1 .*line 3 .* may now hold only its first lines/s);
-  t.like(await memdb(['import', 'f.csv'], fileWith('space,key,value,ttl\na,plan,pro,\na,otp,7,1m\n')), { code: 0 });
+  t.like(
+    await memdb(['import', 'f.csv', '--replace-spaces'], fileWith('space,key,value,ttl\na,plan,pro,\na,otp,7,1m\n')),
+    { code: 0 },
+  );
   t.deepEqual(await all(db.space('a').keys()), ['otp', 'plan']);
   t.not((await db.space('a').getVersion('otp')).expiresAt, undefined);
 });

@@ -13,7 +13,12 @@ import type { BackupStage } from '../backup/backup-stage.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { runCommand } from '../harness/simulator/actors/command-line.js';
 
-export type Memdb = (words: string[], io?: Partial<CliIo>) => Promise<{ code: number; text: string }>;
+/** `wrap` may stand between the command and its client. */
+export type Memdb = (
+  words: string[],
+  io?: Partial<CliIo>,
+  wrap?: (client: Client) => Client,
+) => Promise<{ code: number; text: string }>;
 
 const commands = [
   registerCompare,
@@ -43,8 +48,8 @@ export async function application(
     await client.ready();
     return client;
   };
-  const memdb: Memdb = (words, io = {}) =>
-    runCommand(ports, connect, commands, words, {
+  const memdb: Memdb = (words, io = {}, wrap = (client) => client) =>
+    runCommand(ports, () => connect().then(wrap), commands, words, {
       environment: { MEMDB_URL: access.clientUrl },
       nowMs: () => ports.clock.wallMs(),
       ...io,
@@ -61,3 +66,7 @@ export function fileWith(text: string): Partial<CliIo> {
     },
   };
 }
+
+/** A text in JSON Lines. */
+export const linesOf = (...lines: (object | string)[]): string =>
+  lines.map((line) => `${typeof line === 'string' ? line : JSON.stringify(line)}\n`).join('');

@@ -73,16 +73,29 @@ export function registerCompare(program: Command, context: CliContext): void {
             changing += Number(isChanging);
             if (typeof subject === 'string')
               return report.listItem({ subject, difference }, `${subject}: ${difference}\n`);
-            const { database: stored, name } = placeOf(subject);
+            const { database: stored, name } =
+              'space' in subject ? { database: 0, name: subject.key } : placeOf(subject);
             const { isMainStore, number, document } = place.at(stored);
-            const text = `${isMainStore ? 'main store' : `database ${number}`}, key ${showValue(name, Number.POSITIVE_INFINITY)}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
-            report.listItem({ ...document, ...bytesField('key', name), difference, changing: isChanging }, text);
+            const names = Object.entries({ space: 'space' in subject ? subject.space : undefined, key: name }).filter(
+              (pair): pair is [string, Uint8Array] => pair[1] !== undefined,
+            );
+            const shown = names.map(([noun, bytes]) => `${noun} ${showValue(bytes, Number.POSITIVE_INFINITY)}`);
+            const fields = Object.assign({}, ...names.map(([noun, bytes]) => bytesField(noun, bytes)));
+            const text = `${isMainStore ? 'main store' : `database ${number}`}, ${shown.join(', ')}: ${isChanging ? 'it keeps changing; ' : ''}${difference}\n`;
+            report.listItem({ ...document, ...fields, difference, changing: isChanging }, text);
           },
         };
         const keys = await (source === undefined
           ? compareFile(
               comparing,
-              readFile(io.readChunks(path), { path, encoding: options.encoding, nowMs, selection }),
+              readFile(io.readChunks(path), {
+                path,
+                encoding: options.encoding,
+                nowMs,
+                selection,
+                reread: io.isFile(path) ? () => io.readChunks(path) : undefined,
+                onNote: (text) => report.note(`memdb: ${text}`),
+              }),
             )
           : compareKeys({ ...comparing, source }));
         report.endList({ count, changing, keys, complete: true });

@@ -1,5 +1,6 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import { withSpool } from '../../backup/spool.js';
 import { Mirror } from '../../migrate/compare/mirror.js';
 import type { EntryOrRejection } from '../../migrate/entry.js';
 import { type FileOptions, readFile } from '../../migrate/files/read-file.js';
@@ -14,7 +15,9 @@ import { ImportRoom } from '../../migrate/target/import-room.js';
 import { raiseStamps } from '../../migrate/target/raise-stamps.js';
 import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { scanSelection } from '../../migrate/target/scan-database.js';
+import type { GuardOptions } from '../../migrate/target/space-guard.js';
 import { CLIENT_COUNTER_MAX } from '../../model/lamport-clock.js';
+import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { readClusterClock } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
@@ -38,11 +41,13 @@ interface ImportOptions extends SourceOptions {
   readonly follow?: true;
   readonly psync: boolean;
   readonly mirror?: true;
+  readonly mergeSpaces?: true;
+  readonly replaceSpaces?: true;
   readonly skipSizeCheck?: true;
   readonly yes?: true;
 }
 
-type FileHooks = Pick<FileOptions, 'beforeRdb' | 'onOrigin'>;
+type FileHooks = Pick<FileOptions, 'beforeRdb' | 'onOrigin' | 'onNote'>;
 
 /** Clusters that import each other's exports raise each other's stamps. The rest is left for promotions and restores. */
 const IMPORTED_STAMP_MAX: number = CLIENT_COUNTER_MAX / 2;
@@ -64,6 +69,19 @@ export function registerImport(program: Command, context: CliContext): void {
     .option('--yes', 'do not ask before --mirror')
     .addOption(
       new Option('--if-absent', 'keys and counters that have a value stay as they are').conflicts(['follow', 'mirror']),
+    )
+    .addOption(
+      new Option('--merge-spaces', 'an existing space keeps the keys that the file lacks').conflicts([
+        'from',
+        'mirror',
+      ]),
+    )
+    .addOption(
+      new Option('--replace-spaces', 'an existing space loses the keys that the file lacks').conflicts([
+        'from',
+        'mergeSpaces',
+        'ifAbsent',
+      ]),
     )
     .option('--skip-size-check', 'write even if the data does not seem to fit the nodes')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
@@ -89,11 +107,14 @@ export function registerImport(program: Command, context: CliContext): void {
           needsEntries: options.mirror === true,
           ...hooks,
         });
+      const onNote = (text: string): void => report.note(`memdb: ${text}`);
       if (options.dryRun) {
         const { runDryRun } = await import('./import-dry-run.js');
-        return runDryRun(context, options, (range, application) => {
+        return runDryRun(context, { ...options, ...rulesOf(options) }, (range, application) => {
           const selection = chosen.within(range, application);
-          return server === undefined ? entriesOfFile(selection) : { ...server, selection };
+          return server === undefined
+            ? { selection, lines: entriesOfFile(selection, { onNote }) }
+            : { ...server, selection };
         });
       }
       if (options.mirror) await confirm(mirrorQuestion(chosen, options), options.yes === true, context);
@@ -117,6 +138,7 @@ export function registerImport(program: Command, context: CliContext): void {
           ...{ client, timeoutMs, nowMs },
           pause: (milliseconds) => io.pause(milliseconds),
           keepsExisting: options.ifAbsent === true,
+          mergesSpaces: options.mergeSpaces === true,
           skipsSizeCheck: options.skipSizeCheck === true,
         });
         const checkRdb = async (): Promise<void> => {
@@ -137,8 +159,11 @@ export function registerImport(program: Command, context: CliContext): void {
           await warn();
         };
         const onOrigin = (origin: Origin | undefined): Promise<void> => passTokens(context, client, origin, timeoutMs);
-        const lines = redis === undefined ? entriesOfFile(selection, { beforeRdb, onOrigin }) : entriesOf(redis);
-        await copy(context, { client, timeoutMs, nowMs }, lines, selection, room, omissions, options);
+        const lines =
+          redis === undefined ? entriesOfFile(selection, { beforeRdb, onOrigin, onNote }) : entriesOf(redis);
+        await withSpool(openEncryptedScratchFile, (spool) =>
+          copy(context, { client, timeoutMs, nowMs, spool }, lines, selection, room, omissions, options),
+        );
         const spared = options.mirror && selection.sparedStore;
         const [store, databases] = spared === 'main' ? ['main store', [0]] : ['Redis store', place.range.databases];
         if (spared && (await hasChosenKeys(client, selection, timeoutMs, databases)))
@@ -148,6 +173,19 @@ export function registerImport(program: Command, context: CliContext): void {
       });
     },
   );
+}
+
+/** What the options say about the keys and spaces that the cluster has. */
+function rulesOf({
+  ifAbsent,
+  mirror,
+  mergeSpaces,
+  replaceSpaces,
+}: ImportOptions): Pick<GuardOptions, 'keepsExisting' | 'existingSpaces'> {
+  return {
+    keepsExisting: ifAbsent === true,
+    existingSpaces: mirror || replaceSpaces ? 'replace' : mergeSpaces ? 'merge' : 'refuse',
+  };
 }
 
 /** Lets the cluster's fencing tokens pass those of a file's origin, or says that they may not. */
@@ -229,30 +267,39 @@ async function copy(
   const result = await importEntries({
     ...reading,
     source: mirror?.changes(lines) ?? lines,
-    keepsExisting: options.ifAbsent === true,
+    ...rulesOf(options),
     call: callOfCluster(client, context),
     room,
     unchanged: room.unchanged,
     omissions,
     onProgress: (stored) => showProgress(`${stored} so far`),
   });
-  const removed = mirror?.isComplete ? await mirror.removeOthers(selection) : undefined;
-  const removal =
-    removed === undefined ? 'none removed, since the source was not read completely' : `${removed} removed`;
-  const { libraries, ...counts } = result;
+  const { libraries, spaces, keysInSpaces, removed: replaced, ...counts } = result;
+  const removed = replaced + (mirror?.isComplete ? await mirror.removeOthers(selection) : 0);
+  const removes = mirror !== undefined || options.replaceSpaces === true;
+  const isHeldBack = mirror?.isComplete === false && removed === 0;
+  const removal = isHeldBack ? 'none removed, since the source was not read completely' : `${removed} removed`;
   report.result(
     {
       ...counts,
+      ...(spaces > 0 && { spaces, keysInSpaces }),
       ...(libraries > 0 && { libraries }),
-      ...(mirror && { unchanged: mirror.unchanged, removed: removed ?? 0 }),
+      ...(mirror && { unchanged: mirror.unchanged }),
+      ...(removes && { removed }),
       ...omissions.document,
     },
-    importResultText(result, [...(mirror ? [`${mirror.unchanged} unchanged`, removal] : []), ...omissions.clauses]),
+    importResultText(result, [
+      ...(mirror ? [`${mirror.unchanged} unchanged`] : []),
+      ...(removes ? [removal] : []),
+      ...omissions.clauses,
+    ]),
   );
   if (!omissions.hasAllKeys(options.skipOtherTypes === true)) context.exitCode = ExitCode.failed;
 }
 
-function importResultText({ keys, counters, libraries, kept, expired }: ImportResult, more: readonly string[]): string {
+function importResultText(result: ImportResult, more: readonly string[]): string {
+  const { keys, keysInSpaces, spaces, counters, libraries, kept, expired } = result;
+  const inSpaces = spaces === 0 ? '' : ` (${countWithNoun(keysInSpaces, 'key')} in ${countWithNoun(spaces, 'space')})`;
   const stored = [
     countWithNoun(keys, 'key'),
     ...(counters === 0 ? [] : [countWithNoun(counters, 'counter')]),
@@ -262,5 +309,5 @@ function importResultText({ keys, counters, libraries, kept, expired }: ImportRe
     ...(kept === 0 ? [] : [`${kept} existed and ${kept === 1 ? 'stays as it is' : 'stay as they are'}`]),
     ...(expired === 0 ? [] : [`${expired} had expired`]),
   ];
-  return `${[`${stored.join(' and ')} stored`, ...rest, ...more].join('; ')}\n`;
+  return `${[`${stored.join(' and ')} stored${inSpaces}`, ...rest, ...more].join('; ')}\n`;
 }

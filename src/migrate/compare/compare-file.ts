@@ -2,35 +2,52 @@ import { inParallel } from '@memdb/client/tools';
 import { byteText, type CounterParts, textBytes } from '@memdb/protocol';
 import { showValue } from '../../terminal/value-text.js';
 import { sides } from '../codecs/differences.js';
-import type { EntryOrRejection } from '../entry.js';
+import { type EntryOrRejection, hasExpired } from '../entry.js';
 import { addressOfId, idOf, type KeyAddress } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { COUNTERS_IN_FLIGHT } from '../target/counter-writer.js';
 import { surplusKeys } from '../target/held-locks.js';
+import { pagesOfDatabase } from '../target/scan-database.js';
 import { readCounter } from '../target/set-counter.js';
 import { besideStored, keyEntryOf } from '../target/whole-keys.js';
-import { addressOfLine, type CompareOptions, compareLibrary, differenceOfLine } from './compare-keys.js';
+import {
+  addressOfLine,
+  type CompareOptions,
+  compareLibrary,
+  type Difference,
+  differencesOfLine,
+} from './compare-keys.js';
 
 type FileOptions = Omit<CompareOptions, 'source'>;
 
-const EQUAL = '';
+const EQUAL: readonly Difference[] = [];
 
 /**
  * Compares the cluster with what an import of these lines would store. A file does not change, so it looks at each key
- * once. Returns the number of keys.
+ * once. Returns the number of keys, with those in spaces.
  */
 export async function compareFile(options: FileOptions, lines: AsyncIterable<EntryOrRejection>): Promise<number> {
-  const { selection, nowMs, onDifference } = options;
+  const { client, selection, timeoutMs, nowMs, onDifference } = options;
   // Of several lines for one key the last counts, so differences are reported at the end.
-  const differences = new KeyMap<string>();
+  const differences = new KeyMap<readonly Difference[]>();
+  const spaceSizes = new KeyMap<number>();
+  let keys = 0;
   const counters = new Map<string, CounterParts>();
   for await (const [line, stored] of besideStored(options, lines)) {
     const address = addressOfLine(line);
-    if ((keyEntryOf(line)?.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs()) continue;
+    const entry = keyEntryOf(line);
+    if (entry !== undefined && hasExpired(entry, nowMs())) continue;
     if (address !== undefined) {
       const isSkipped = 'otherType' in line && options.skipsOtherTypes;
-      differences.set(idOf(address), isSkipped ? EQUAL : (differenceOfLine(line, stored) ?? EQUAL));
-      options.onProgress(differences.size);
+      // The name is copied, so that a difference does not keep a large buffer of the source alive.
+      const id = idOf(address);
+      const found = isSkipped ? EQUAL : differencesOfLine(addressOfId(id), line, stored);
+      const size = entry?.kind === 'space' ? entry.entries.length : 1;
+      const before = differences.get(id) === undefined ? 0 : (spaceSizes.get(id) ?? 1);
+      if (size !== 1 || before !== 0) spaceSizes.set(id, size);
+      differences.set(id, found.length === 0 ? EQUAL : found);
+      keys += size - before;
+      options.onProgress(keys);
     } else if ('reason' in line) onDifference(line.place, line.reason, false);
     else if ('entry' in line && line.entry.kind === 'library') await compareLibrary(options, line.entry.code);
     else if ('entry' in line && line.entry.kind === 'counter') {
@@ -38,13 +55,17 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
       counters.set(byteText(name), (counters.get(byteText(name)) ?? new Map()).set(expiresAtMs, value));
     }
   }
-  for (const [id, difference] of differences)
-    if (difference !== EQUAL) onDifference(addressOfId(id), difference, false);
+  for (const [, found] of differences) for (const [subject, text] of found) onDifference(subject, text, false);
   const isInSource = (address: KeyAddress): boolean => differences.get(idOf(address)) !== undefined;
-  for await (const address of surplusKeys(options, selection, selection.targets, isInSource))
-    onDifference(address, 'only in MemDB', false);
+  for await (const address of surplusKeys(options, selection, selection.targets, isInSource)) {
+    const { key: space, spaceKeys } = address;
+    if (!spaceKeys) onDifference(spaceKeys === undefined ? address : { space }, 'only in MemDB', false);
+    else
+      for await (const names of pagesOfDatabase(client, { database: 0, space }, '', timeoutMs))
+        for (const key of names) onDifference({ space, key }, 'only in MemDB', false);
+  }
   await compareCounters(options, counters);
-  return differences.size;
+  return keys;
 }
 
 async function compareCounters(

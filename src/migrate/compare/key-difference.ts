@@ -3,22 +3,26 @@ import { withoutCachedCount } from '../../redis/commands/hyperloglog/sketch.js';
 import { showValue } from '../../terminal/value-text.js';
 import { expiryDifference, sides } from '../codecs/differences.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
-import type { SpacePart } from '../entry.js';
 import { type KeyEntry, type StoreEntry, typeOfEntry } from '../entry.js';
 
 /** Says how a whole key of MemDB differs from that of a source; undefined if it does not. */
 export function differenceOf(source: StoreEntry | undefined, stored: StoreEntry | undefined): string | undefined {
+  const outer = outerDifference(source, stored);
+  if (outer !== undefined || source?.kind !== 'space') return outer;
+  const [first] = differencesInSpace(source, stored);
+  return first && `its key ${showValue(first.key, 40)}: ${first.difference}`;
+}
+
+/** Like `differenceOf`, without the keys in a space. */
+export function outerDifference(source: StoreEntry | undefined, stored: StoreEntry | undefined): string | undefined {
   if (source === undefined) return stored === undefined ? undefined : 'only in MemDB';
   if (stored === undefined) return 'only in the source';
   return contentDifference(source, stored) ?? expiryDifference('its expiry', source.expiresAtMs, stored.expiresAtMs);
 }
 
-/** Whether two keys without a difference also have the same consumers and counts of deliveries. */
-export function hasSameDeliveries(source: StoreEntry, stored: StoreEntry | undefined): boolean {
-  if (source.kind === 'space' && stored?.kind === 'space') {
-    const others = keysByName(stored);
-    return source.entries.every((entry) => hasSameDeliveries(entry, others.get(byteText(entry.key))));
-  }
+/** Whether the cluster has a key as the source does, also with the same consumers and counts of deliveries. */
+export function isUnchanged(source: KeyEntry, stored: StoreEntry | undefined): boolean {
+  if (differenceOf(source, stored) !== undefined) return false;
   const [one, other] = [source, stored].map((entry) =>
     ((entry?.kind === 'collection' && entry.groups) || [])
       .map(({ name, consumers, pending }) =>
@@ -29,24 +33,25 @@ export function hasSameDeliveries(source: StoreEntry, stored: StoreEntry | undef
   return one.join() === other.join();
 }
 
-const keysByName = ({ entries }: SpacePart): Map<string, KeyEntry> =>
-  new Map(entries.map((entry) => [byteText(entry.key), entry]));
+/** The keys of a whole space; none for any other value. */
+export function keysByName(entry: StoreEntry | undefined): Map<string, KeyEntry> {
+  return new Map(entry?.kind === 'space' ? entry.entries.map((inner) => [byteText(inner.key), inner]) : []);
+}
 
-/** Names the first key that differs. */
-function spaceDifference(source: SpacePart, stored: SpacePart): string | undefined {
+/** Each key that differs, in two whole values of which at least one is a space. */
+export function differencesInSpace(
+  source: StoreEntry | undefined,
+  stored: StoreEntry | undefined,
+): { readonly key: Uint8Array; readonly difference: string }[] {
   const [keys, others] = [keysByName(source), keysByName(stored)];
-  const differences = [...new Map([...keys, ...others])].flatMap(([name, { key }]) => {
+  return [...new Map([...keys, ...others])].flatMap(([name, { key }]) => {
     const difference = differenceOf(keys.get(name), others.get(name));
     return difference === undefined ? [] : { key, difference };
   });
-  if (differences.length === 0) return undefined;
-  const [{ key, difference }] = differences;
-  const further = differences.length === 1 ? '' : ` (${differences.length} keys of the space differ)`;
-  return `its key ${showValue(key, 40)}: ${difference}${further}`;
 }
 
 function contentDifference(source: StoreEntry, stored: StoreEntry): string | undefined {
-  if (source.kind === 'space' && stored.kind === 'space') return spaceDifference(source, stored);
+  if (source.kind === 'space' && stored.kind === 'space') return undefined;
   if (source.kind === 'key' && stored.kind === 'key') {
     const isSame = Buffer.compare(withoutCachedCount(source.value), withoutCachedCount(stored.value)) === 0;
     return isSame ? undefined : `its value is ${sides(showValue(source.value, 40), showValue(stored.value, 40))}`;

@@ -1,6 +1,8 @@
 import { deleteKeys } from '@memdb/client/tools';
+import { byteText } from '@memdb/protocol';
+import { showValue } from '../../terminal/value-text.js';
 import { partsOf } from '../collection-part.js';
-import type { EntryOrRejection, KeyEntry } from '../entry.js';
+import { beginsKey, type EntryOrRejection, hasExpired, type KeyEntry, type SpacePart } from '../entry.js';
 import { idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import type { Selection } from '../selection.js';
@@ -9,31 +11,37 @@ import { withRetries } from '../target/attempt.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-options.js';
-import { besideStored, keyEntryOf } from '../target/whole-keys.js';
-import { differenceOf, hasSameDeliveries } from './key-difference.js';
+import { besideStored, keyEntryOf, type StoredKey } from '../target/whole-keys.js';
+import { HeldParts } from './held-parts.js';
+import { isUnchanged, keysByName, outerDifference } from './key-difference.js';
 
 const DELETIONS_PER_REQUEST = 256;
 
+const UNKNOWN = new CollectionError('an earlier line has the same key');
+
 const inParts = (entry: KeyEntry): KeyEntry[] => (entry.kind === 'key' ? [entry] : [...partsOf(entry, entry.elements)]);
 
-/** Makes the chosen keys of the cluster equal to those of a source. */
+/** Makes the chosen keys of the cluster equal to those of a source. Each key in a space counts as a key. */
 export class Mirror {
   readonly #options: ReadOptions;
   /** The keys that the source has. */
   readonly #seen: KeyMap<true> = new KeyMap();
+  /** The spaces whose write would remove keys. Like any removal, that waits until the whole source is read. */
+  readonly #held: HeldParts;
   /** False until the source was read to its end, and if a key of it is unknown. */
   isComplete = false;
   unchanged = 0;
 
   constructor(options: ReadOptions) {
     this.#options = options;
+    this.#held = new HeldParts(options.spool);
   }
 
-  /** Passes on all lines but the keys that the cluster has as they are. */
+  /** Passes on all lines but the keys that the cluster has as they are. Its spaces must replace those of the cluster. */
   async *changes(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<EntryOrRejection, void, undefined> {
     let isComplete = true;
-    for await (const [line, stored] of besideStored(this.#options, lines)) {
-      const entry = keyEntryOf(line);
+    for await (const [line, found] of besideStored(this.#options, lines)) {
+      const [{ place }, entry] = [line, keyEntryOf(line)];
       if (entry === undefined) {
         if ('address' in line && line.address !== undefined) this.#seen.set(idOf(line.address), true);
         isComplete &&= !('reason' in line);
@@ -42,17 +50,58 @@ export class Mirror {
       }
       const id = idOf(entry);
       // The write of an earlier line may be under way.
-      const isFirst = this.#seen.get(id) === undefined;
-      if (entry.expiresAtMs === undefined || entry.expiresAtMs > this.#options.nowMs()) this.#seen.set(id, true);
-      const isKnown = isFirst && !(stored instanceof CollectionError);
-      if (isKnown && differenceOf(entry, stored) === undefined && hasSameDeliveries(entry, stored)) this.unchanged++;
-      else
-        for (const part of entry.kind === 'space'
-          ? partsOfSpace(entry, entry.entries.flatMap(inParts))
-          : inParts(entry))
-          yield { place: line.place, entry: part };
+      const stored = this.#seen.get(id) ? UNKNOWN : found;
+      const isExpired = hasExpired(entry, this.#options.nowMs());
+      if (!isExpired) this.#seen.set(id, true);
+      if (entry.kind === 'space') yield* isExpired ? [line] : this.#changesOfSpace(place, entry, stored);
+      else if (!(stored instanceof CollectionError) && isUnchanged(entry, stored)) this.unchanged++;
+      else for (const part of inParts(entry)) yield { place, entry: part };
     }
     this.isComplete = isComplete;
+    yield* isComplete ? this.#releaseHeld() : this.#refuseHeld();
+  }
+
+  *#changesOfSpace(place: string, space: SpacePart, found: StoredKey): Generator<EntryOrRejection, void> {
+    const isKnown = !(found instanceof CollectionError);
+    const stored = isKnown ? found : undefined;
+    const others = keysByName(stored);
+    const unchangedKeys = space.entries.filter((entry) => isUnchanged(entry, others.get(byteText(entry.key)))).length;
+    const shared = space.entries.filter(({ key }) => others.has(byteText(key))).length;
+    const removes = !isKnown || others.size > shared || (stored !== undefined && stored.kind !== 'space');
+    if (!removes) this.unchanged += unchangedKeys;
+    if (!removes && unchangedKeys === space.entries.length && outerDifference(space, stored) === undefined) {
+      // The keys that have expired are still to be counted.
+      if (space.expiredKeys) yield { place, entry: { ...space, expiresAtMs: undefined, entries: [] } };
+      return;
+    }
+    for (const part of partsOfSpace(space, space.entries.flatMap(inParts))) {
+      const line = { place, entry: { ...part, unchangedKeys } };
+      if (removes) this.#held.add(line);
+      else yield line;
+    }
+  }
+
+  *#releaseHeld(): Generator<EntryOrRejection, void> {
+    for (const line of this.#held) {
+      if (!line.entry.hasMore) this.unchanged += line.entry.unchangedKeys ?? 0;
+      yield line;
+    }
+  }
+
+  *#refuseHeld(): Generator<EntryOrRejection, void> {
+    let keys = 0;
+    for (const { place, entry } of this.#held) {
+      keys = (entry.number === 1 ? 0 : keys) + entry.entries.filter(beginsKey).length;
+      const reason = `the space ${showValue(entry.key)} is not stored: that would remove keys, and the source was not read completely`;
+      if (!entry.hasMore) yield { place, reason, keys };
+    }
+  }
+
+  /** The number of keys that `removeOthers` would remove. */
+  async countOthers(selection: Selection): Promise<number> {
+    let count = 0;
+    for await (const { spaceKeys = 1 } of this.#others(selection)) count += spaceKeys;
+    return count;
   }
 
   /** Deletes the chosen keys that the source lacks, and returns their number. The source must be complete. */
@@ -64,14 +113,19 @@ export class Mirror {
       removed += await withRetries(() => deleteKeys(client, database, names, { timeoutMs }));
       names.length = 0;
     };
-    const isInSource = (address: KeyAddress): boolean => this.#seen.get(idOf(address)) !== undefined;
-    for await (const address of surplusKeys(this.#options, selection, selection.mirrored, isInSource)) {
+    for await (const address of this.#others(selection)) {
       const { database, name } = placeOf(address);
-      const names = waiting.get(database) ?? [];
-      waiting.set(database, names);
+      // The deletion counts a space as one key.
+      removed += (address.spaceKeys ?? 1) - 1;
+      const names = waiting.getOrInsert(database, []);
       if (names.push(name) === DELETIONS_PER_REQUEST) await remove(database, names);
     }
     for (const [database, names] of waiting) await remove(database, names);
     return removed;
+  }
+
+  #others(selection: Selection): ReturnType<typeof surplusKeys> {
+    const isInSource = (address: KeyAddress): boolean => this.#seen.get(idOf(address)) !== undefined;
+    return surplusKeys(this.#options, selection, selection.mirrored, isInSource);
   }
 }

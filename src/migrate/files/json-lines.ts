@@ -1,41 +1,11 @@
-import { jsonParts, storedText, textBytes } from '@memdb/protocol';
-import { DatabaseRange } from '../../model/database-range.js';
+import { jsonParts, storedText } from '@memdb/protocol';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import type { JsonObject } from '../../terminal/json-value.js';
-import { bytesField } from '../../terminal/value-text.js';
-import type { SpacePart } from '../entry.js';
-import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from '../entry.js';
+import { type EntryOrRejection, normalizeFieldName } from '../entry.js';
 import { type Origin, originOfMember } from '../origin.js';
-import { partToJson } from './collection-json.js';
+import { entryOfLine } from './line-fields.js';
 
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
-
-/** One line of an export, in the format that `readJsonLines` reads, with the numbers of `range`. */
-export function entryToJson(entry: Exclude<Entry, SpacePart>, range: DatabaseRange = DatabaseRange.ALL): JsonObject {
-  if (entry.kind === 'library') return bytesField('library', textBytes(entry.code));
-  const { expiresAtMs } = entry;
-  const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
-  if (entry.kind === 'counter')
-    return { ...bytesField('counter', entry.name), value: `${entry.value}`, ...(expiresAt && { expiresAt }) };
-  const { key, database } = entry;
-  const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
-  return {
-    // Only an application has keys outside its range.
-    ...(database === undefined && !range.isAll && { store: 'main' }),
-    ...(database !== undefined && { database: range.numberOf(database) }),
-    ...bytesField('key', key),
-    ...content,
-    ...(expiresAt && { expiresAt }),
-  };
-}
-
-/** A line for each key of a space. The first line of the space has its expiry. */
-export function spaceToJson({ key, entries, number, expiresAtMs }: SpacePart, range: DatabaseRange): JsonObject[] {
-  const space = { ...(!range.isAll && { store: 'main' }), ...bytesField('space', key) };
-  const expiry = number === 1 && expiresAtMs !== undefined && { spaceExpiresAt: new Date(expiresAtMs).toISOString() };
-  return entries.map((entry, at) => ({ ...space, ...(at === 0 && expiry), ...entryToJson(entry) }));
-}
 
 /** The first line of an export has one of these members, and the last the other. Both are null, so older imports ignore them. */
 export const EXPORT_BEGINS = 'export:begins';
@@ -54,7 +24,8 @@ export async function* readJsonLines(
   text: AsyncIterable<string>,
   options: JsonOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  let [number, unended] = [0, 0];
+  let [number, unended, exports] = [0, 0, 0];
+  let hasEnded = false;
   for await (const line of linesOf(text)) {
     number++;
     // Trimming also drops the byte order mark of a file that was appended to another.
@@ -75,7 +46,10 @@ export async function* readJsonLines(
     else if (begins) unended++;
     if (ends) unended--;
     if (origin !== undefined) await options.onOrigin?.(origin);
-    if (found !== undefined) yield begins && 'entry' in found ? { ...found, beginsExport: true } : found;
+    // Sorting moves the marks of an export among its lines, so a beginning alone is no boundary.
+    const isFurther = begins && exports++ > 0 && hasEnded;
+    hasEnded = ends;
+    if (found !== undefined) yield isFurther && 'entry' in found ? { ...found, beginsFurtherExport: true } : found;
   }
   if (unended > 0) yield { place: 'the end', reason: CUT_OFF };
 }
@@ -157,6 +131,6 @@ function parseJsonEntry(
     else origin ??= originOfMember(name);
   }
   if (origin !== undefined && fields.size === 0) return { origin };
-  const entry = entryFromFields(fields, nowMs);
+  const entry = entryOfLine(fields, nowMs);
   return { found: typeof entry === 'string' ? { place, reason: entry } : { place, entry }, origin };
 }

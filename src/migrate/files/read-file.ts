@@ -20,6 +20,8 @@ export interface FileOptions {
   readonly selection?: Selection;
   /** Text without any entry is an error, since that is what a failed program before a pipe leaves. */
   readonly needsEntries?: boolean;
+  /** Tells how a doubtful line is taken. */
+  readonly onNote?: (text: string) => void;
   /** Awaited before the first entry of an RDB file. */
   readonly beforeRdb?: () => Promise<void>;
   /** Awaited before the entry that names an origin, and with undefined at the end of JSON that has named none. */
@@ -51,7 +53,7 @@ export async function* readFile(
 /** The text shows whether it is JSON or CSV, and failing that the name of the file. */
 async function* readTextFile(
   chunks: AsyncIterable<Uint8Array>,
-  { path, encoding, nowMs, needsEntries, onOrigin }: FileOptions,
+  { path, encoding, nowMs, needsEntries, onNote, onOrigin }: FileOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   const name = nameOfFile(path);
   const { start, textFrom } = await peekText(readText(chunks, encoding, name), FORMAT_DETECTION_CHARACTERS);
@@ -81,7 +83,7 @@ async function* readTextFile(
     ? readJsonList(textFrom(comments.length), json, name)
     : isJson
       ? readJsonLines(textFrom(0), json)
-      : readCsv(textFrom(0), nowMs, name);
+      : readCsv(textFrom(0), nowMs, name, onNote);
   for await (const line of lines) {
     isEmpty = false;
     yield line;

@@ -1,11 +1,63 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, parseExpiresAtMs } from '@memdb/protocol';
+import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
+import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { showValue } from '../../terminal/value-text.js';
+import type { JsonObject } from '../../terminal/json-value.js';
+import { bytesField, showValue } from '../../terminal/value-text.js';
 import type { CollectionPart } from '../collection-part.js';
-import type { EntryOrRejection, KeyEntry } from '../entry.js';
-import { follows, type SpacePart } from '../entry.js';
+import {
+  beginsKey,
+  bytesOfField,
+  type EntryOrRejection,
+  entryFromFields,
+  follows,
+  hasExpired,
+  isCounter,
+  type KeyEntry,
+  type SpacePart,
+} from '../entry.js';
+import { placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { SpaceBuilder } from '../space-part.js';
+import { entryToJson } from './entry-json.js';
+
+/** The lines of a space: how an export writes them, what each one means, and how an import joins them. */
+
+export const SPACE_FIELD_NAMES: readonly string[] = ['space', 'spacebase64', 'spaceexpiresat'];
+
+/** A line for each key of a space. The first line of the space has its expiry. */
+export function spaceToJson({ key, entries, number, expiresAtMs }: SpacePart, range: DatabaseRange): JsonObject[] {
+  const space = { ...(!range.isAll && { store: 'main' }), ...bytesField('space', key) };
+  const expiry = number === 1 && expiresAtMs !== undefined && { spaceExpiresAt: new Date(expiresAtMs).toISOString() };
+  return entries.map((entry, at) => ({ ...space, ...(at === 0 && expiry), ...entryToJson(entry) }));
+}
+
+/** Makes a space with the one key of a line. Returns an error message if the fields are invalid. */
+export function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: number): SpacePart | string {
+  if (fields.has('space') === fields.has('spacebase64')) return 'it needs either space or spaceBase64';
+  const key = bytesOfField(fields, 'space');
+  if (key === undefined) return 'spaceBase64 is not base64';
+  if (key.length === 0) return 'its space is empty';
+  const store = fields.get('store')?.trim().toLowerCase() || undefined;
+  if (
+    (store ?? 'main') !== 'main' ||
+    (fields.get('database')?.trim() || '0') !== '0' ||
+    placeOf({ key }).database !== 0
+  )
+    return 'a space belongs to the main store, which has no databases';
+  const time = fields.get('spaceexpiresat')?.trim() || undefined;
+  const expiresAtMs = time === undefined ? undefined : parseExpiresAtMs(time);
+  if (typeof expiresAtMs === 'string') return `spaceExpiresAt "${time}" ${expiresAtMs}`;
+  if (isCounter(fields)) return 'a space has no counters';
+  // The keys of a space may have the names of those of an atomic database.
+  const own = [...fields].filter(([name]) => !SPACE_FIELD_NAMES.includes(name) && name !== 'store');
+  const inner = entryFromFields(new Map([...own, ['database', `${PARTITIONED_DATABASES}`]]), nowMs);
+  if (typeof inner === 'string') return inner;
+  if (inner.kind !== 'key' && inner.kind !== 'collection') return 'a space has only keys';
+  const mark = store === 'main' && { isOfMainStore: true as const };
+  const entries = [{ ...inner, database: undefined }];
+  return { kind: 'space', key, expiresAtMs, ...mark, entries, number: 1, hasMore: false };
+}
 
 /** The consecutive lines of one space. */
 class OpenSpace {
@@ -16,18 +68,25 @@ class OpenSpace {
   /** The part of a collection that says that more follow. */
   #unfinished: CollectionPart | undefined;
   #isExpired = false;
+  #keys = 0;
+  #expiredKeys = 0;
 
-  constructor({ key, expiresAtMs, isRelative, isOfMainStore }: SpacePart, place: string) {
+  constructor({ key, isOfMainStore }: SpacePart, place: string) {
     this.#place = place;
-    this.#builder = new SpaceBuilder({
-      ...{ key, expiresAtMs },
-      ...(isRelative && { isRelative }),
-      ...(isOfMainStore && { isOfMainStore }),
-    });
+    this.#builder = new SpaceBuilder({ key, expiresAtMs: undefined, ...(isOfMainStore && { isOfMainStore }) });
   }
 
-  add(entry: KeyEntry, place: string, nowMs: number): EntryOrRejection[] {
-    const [before, isFirst] = [this.#unfinished, entry.kind === 'key' || entry.number === 1];
+  /** Takes a line, and returns the part that it has filled. */
+  add({ expiresAtMs, entries }: SpacePart, place: string, nowMs: number): EntryOrRejection[] {
+    const { head } = this.#builder;
+    if (head.expiresAtMs === undefined) this.#builder.head = { ...head, expiresAtMs };
+    else if ((expiresAtMs ?? head.expiresAtMs) !== head.expiresAtMs)
+      this.problem ??= `${place} has another spaceExpiresAt than an earlier line`;
+    return entries.flatMap((entry) => this.#addKey(entry, place, nowMs));
+  }
+
+  #addKey(entry: KeyEntry, place: string, nowMs: number): EntryOrRejection[] {
+    const [before, isFirst] = [this.#unfinished, beginsKey(entry)];
     if (before === undefined ? !isFirst : entry.kind === 'key' || !follows(entry, before))
       this.problem ??= `a part of a collection is missing before ${place}`;
     const { isRelative: _, ...rest } = entry;
@@ -37,17 +96,20 @@ class OpenSpace {
         ? entry
         : { ...rest, expiresAtMs: before.expiresAtMs, ...(before.isRelative && { isRelative: before.isRelative }) };
     this.#unfinished = timed.kind === 'collection' && timed.hasMore ? timed : undefined;
-    if (isFirst) this.#isExpired = entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs;
+    if (isFirst) {
+      this.#isExpired = hasExpired(entry, nowMs);
+      this.#keys++;
+      this.#expiredKeys += Number(this.#isExpired);
+    }
     return this.problem !== undefined || this.#isExpired ? [] : this.#lineOf(this.#builder.add(timed));
   }
 
   close(): EntryOrRejection[] {
     if (this.#unfinished !== undefined) this.problem ??= 'the last part of a collection is missing';
-    if (this.problem === undefined) return this.#lineOf(this.#builder.finish());
+    if (this.problem === undefined) return this.#lineOf({ ...this.#builder.finish(), expiredKeys: this.#expiredKeys });
     const { head } = this.#builder;
-    return [
-      { place: this.#place, address: head, reason: `the space ${showValue(head.key)} is left out: ${this.problem}` },
-    ];
+    const reason = `the space ${showValue(head.key)} is left out: ${this.problem}`;
+    return [{ place: this.#place, address: head, reason, keys: this.#keys }];
   }
 
   #lineOf(entry: SpacePart | undefined): EntryOrRejection[] {
@@ -63,8 +125,8 @@ class Runs {
   readonly #seen: KeyMap<true> = new KeyMap();
 
   /** Says whether the line goes on with a run, or ends it. It is `split` if it begins the second run of a space. */
-  add({ entry, beginsExport }: Extract<EntryOrRejection, { entry: unknown }>): 'same' | 'other' | 'split' {
-    if (beginsExport) this.#exports++;
+  add({ entry, beginsFurtherExport }: Extract<EntryOrRejection, { entry: unknown }>): 'same' | 'other' | 'split' {
+    if (beginsFurtherExport) this.#exports++;
     const id = entry.kind === 'space' ? `${this.#exports} ${byteText(entry.key)}` : undefined;
     if (id === this.id) return 'same';
     this.id = id;
@@ -105,9 +167,9 @@ export async function* withSpacesJoined(
       yield line;
       continue;
     }
-    const [{ entry, place, beginsExport }, run] = [line, runs.add(line)];
+    const [{ entry, place }, run] = [line, runs.add(line)];
     if (run === 'split' && entry.kind === 'space' && !split?.get(runs.id as string)) {
-      const message = `${place} belongs to the space ${showValue(entry.key)} of earlier lines: ${APART}. An import has stopped here, and each such space may now hold only its first lines. Repeat it with the sorted lines`;
+      const message = `${place} belongs to the space ${showValue(entry.key)} of earlier lines: ${APART}. The command has stopped here. After an import, each such space may now hold only its first lines, so repeat it with the sorted lines`;
       throw new CliError('space-split', ExitCode.failed, message);
     }
     if (run !== 'same' && open !== undefined) {
@@ -119,9 +181,9 @@ export async function* withSpacesJoined(
       if (open === undefined) {
         split ??= reread && (await findSplitSpaces(reread()));
         open = new OpenSpace(entry, place);
-        open.problem = split?.get(runs.id as string) ? APART : beginsExport ? undefined : doubt;
+        open.problem = split?.get(runs.id as string) ? APART : doubt;
       }
-      yield* open.add(entry.entries[0], place, nowMs());
+      yield* open.add(entry, place, nowMs());
     }
     doubt = undefined;
   }

@@ -1,10 +1,12 @@
 import type { MemDbError } from '@memdb/client';
 import { textBytes } from '@memdb/protocol';
 import { CliError, messageOf } from '../../terminal/cli-error.js';
-import { idOf } from '../key-address.js';
+import { addressOfId, idOf } from '../key-address.js';
 import type { RedisAddress } from '../source/redis-address.js';
 import { pause, RedisConnection, type RedisPorts, SourceError } from '../source/redis-connection.js';
 import { infoOf, ownsKeys, type Shard, shardsOf } from '../source/redis-servers.js';
+import { withRetries } from '../target/attempt.js';
+import { peekKeys } from '../target/peek-key.js';
 import { scanSelection } from '../target/scan-database.js';
 import { isPassing, settledRelay, untilAnswered } from '../target/settled-relay.js';
 import { FollowedKeys, type FollowedKeysOptions } from './followed-keys.js';
@@ -228,6 +230,13 @@ export class Follower {
       }
       await keys.remove(others);
       this.#removed += others.length;
+      // A deletion does not end a space, so those are left.
+      for await (const [{ key }, found] of peekKeys(this.#options, others.map(addressOfId))) {
+        await keys.target.holdNear();
+        if (found?.kind !== 'size') continue;
+        await withRetries(() => client.space(key).drop({ timeoutMs }));
+        this.#removed += found.keys - 1;
+      }
       this.#hasMirrored = true;
     }
     this.#doubtedAtMs = 0;

@@ -1,5 +1,4 @@
 import { MemDbError } from '@memdb/client';
-import { type RespValue, SpaceCommand } from '@memdb/protocol';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { latin1 } from '../../terminal/value-text.js';
 import type { CollectionPart } from '../collection-part.js';
@@ -8,11 +7,12 @@ import { follows, type Part } from '../entry.js';
 import { idOf, type KeyAddress } from '../key-address.js';
 import type { Words } from '../replies.js';
 import { ATTEMPTS_MAX, withRetries } from './attempt.js';
-import { isTooLarge, type KeyCommands, orThrow } from './key-commands.js';
+import { commitSpace } from './commit-space.js';
+import { isTooLarge, type KeyCommands } from './key-commands.js';
 import { isPassing, ReplyLost } from './settled-relay.js';
-import { overOtherValue, StagedCollection } from './staged-collection.js';
-import { isOneTransaction, replaceCommands, spaceCommit } from './write-commands.js';
-import { isItemError, refusalOf, reportRefusal, type WriteOptions } from './write-options.js';
+import { StagedCollection } from './staged-collection.js';
+import { isOneTransaction, replaceCommands } from './write-commands.js';
+import { isItemError, type PartWriter, refusalOf, reportRefusal, type WriteOptions } from './write-options.js';
 import { WriteWindow } from './write-window.js';
 
 /** How many keys are written concurrently, if each has one part. */
@@ -23,7 +23,7 @@ interface OpenCollection {
   last: Part;
   readonly place: string;
   /** Undefined if its parts are skipped, because the key is kept or the collection was refused. */
-  staged: StagedCollection | undefined;
+  staged: PartWriter | undefined;
 }
 
 /** Writes collections, or spaces if its commands run in those, so that each appears at its key whole, with its expiry, or not at all. */
@@ -106,7 +106,8 @@ export class CollectionWriter {
   async #begin(part: Part, place: string): Promise<void> {
     const open: OpenCollection = { last: part, place, staged: undefined };
     try {
-      if (this.#options.unchanged?.has(idOf(part))) this.written++;
+      if (part.kind === 'space' && this.#options.beginSpace) open.staged = this.#options.beginSpace(place);
+      else if (this.#options.unchanged?.has(idOf(part))) this.written++;
       else if (await this.#isKept(part.key)) {
         this.#keep(part);
         // An earlier run may have ended before it deleted its staging key.
@@ -158,22 +159,12 @@ export class CollectionWriter {
     return isWritten;
   }
 
-  async #commitSpace(part: SpacePart, attempt = 1): Promise<boolean> {
-    const { keepsExisting, nowMs } = this.#options;
-    const commit = spaceCommit(part, nowMs());
-    if (commit === undefined) return false;
-    try {
-      const commands = keepsExisting ? [[SpaceCommand.absent], commit] : [commit];
-      const write = (): Promise<RespValue[]> => this.#commands.attempt(part.key, commands, true);
-      const replies = await overOtherValue(part.key, !keepsExisting, this.#options, write);
-      if (orThrow(replies ?? []).length === 0) this.#keep(part);
-      else this.written++;
-      return true;
-    } catch (error) {
-      if (isTooLarge(error)) return false;
-      if (isPassing(error) && attempt < ATTEMPTS_MAX) return this.#commitSpace(part, attempt + 1);
-      throw error;
-    }
+  async #commitSpace(part: SpacePart): Promise<boolean> {
+    const action = this.#options.keepsExisting ? 'create' : 'replace';
+    const isStored = await commitSpace(this.#commands, part, action, this.#options);
+    if (isStored === true) this.written++;
+    if (isStored === false) this.#keep(part);
+    return isStored !== undefined;
   }
 
   /** Returns false, and changes nothing, if the elements are too many for one request, or a key that must be kept has changed. */

@@ -25,6 +25,7 @@ const SAMPLES_MAX = 2048;
 export interface EntrySize extends KeyAddress {
   /** A `large` collection has several parts, and is built beside the key that it replaces. */
   readonly kind: 'key' | 'large' | 'counter';
+  readonly isSpace?: boolean;
   /** 1 for a string or a first part, and otherwise 0. */
   readonly keys: number;
   /** What it counts against the limit of its database or application. */
@@ -49,7 +50,7 @@ export function sizeOf(entry: StoreEntry, elementCount?: number): EntrySize {
   const { counted, stored } = contentSizeOf(entry);
   return {
     kind: entry.hasMore || entry.number > 1 || scale > 1 ? 'large' : 'key',
-    ...{ key, database, keys },
+    ...{ key, database, keys, isSpace: entry.kind === 'space' },
     liveBytes: liveOfKey + (isAtomic ? 0 : keys * COUNTED_COLLECTION_BYTES) + Math.round(scale * counted),
     memoryBytes: memoryOfKey + keys * COLLECTION_OVERHEAD_BYTES + Math.round(scale * stored),
   };
@@ -80,6 +81,7 @@ function contentSizeOf(entry: StoreEntry): { counted: number; stored: number } {
 export interface LargeCollection extends KeyAddress {
   /** Whether the demand has its first part, so that this run has not begun to build it. */
   readonly isUnbegun: boolean;
+  readonly isSpace: boolean;
   liveBytes: number;
 }
 
@@ -115,9 +117,15 @@ export class StoreDemand {
     // A large collection is looked at by itself, unless it also stands for others.
     this.#sample(size, size.kind === 'large' ? weight - 1 : weight);
     if (size.kind !== 'large') return;
-    const { key, database, keys, liveBytes } = size;
+    const { key, database, keys, liveBytes, isSpace = false } = size;
     const id = idOf(size);
-    const large = this.large.get(id) ?? { key: new Uint8Array(key), database, isUnbegun: keys === 1, liveBytes: 0 };
+    const large = this.large.get(id) ?? {
+      key: new Uint8Array(key),
+      database,
+      isUnbegun: keys === 1,
+      isSpace,
+      liveBytes: 0,
+    };
     large.liveBytes += liveBytes;
     this.large.set(id, large);
   }

@@ -2,10 +2,10 @@ import { decodeLockLine, isTicketId } from '@memdb/protocol';
 import type { KeyAddress } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import { CollectionError } from './key-commands.js';
+import { peekKeys } from './peek-key.js';
 import type { ReadKey } from './read-key.js';
 import type { ReadOptions } from './read-options.js';
 import { scanSelection } from './scan-database.js';
-import { openKeys } from './whole-keys.js';
 
 /**
  * Whether a key of an application is a lock. That belongs to a running program, and is no data: a copy would block the
@@ -20,19 +20,20 @@ export function isHeldLock(found: ReadKey | CollectionError): boolean {
   );
 }
 
-/** The chosen keys of these databases that a source lacks, without the locks of an application. */
+/** The chosen keys of these databases that a source lacks, without the locks of an application. A space comes with its size. */
 export async function* surplusKeys(
   options: ReadOptions,
   selection: Selection,
   databases: readonly number[],
   isInSource: (address: KeyAddress) => boolean,
-): AsyncGenerator<KeyAddress, void, undefined> {
-  async function* keysOf(some: readonly number[]): AsyncGenerator<KeyAddress, void, undefined> {
-    for await (const address of scanSelection(options.client, selection, options.timeoutMs, some))
+): AsyncGenerator<KeyAddress & { readonly spaceKeys?: number }, void, undefined> {
+  async function* others(): AsyncGenerator<KeyAddress, void, undefined> {
+    for await (const address of scanSelection(options.client, selection, options.timeoutMs, databases))
       if (!isInSource(address)) yield address;
   }
-  if (selection.application === undefined || !databases.includes(0)) return yield* keysOf(databases);
-  for await (const [address, found] of openKeys(options, keysOf([0])))
-    if (found !== undefined && !isHeldLock(found)) yield address;
-  yield* keysOf(databases.filter((database) => database !== 0));
+  for await (const [address, found] of peekKeys(options, others())) {
+    const isLock = selection.application !== undefined && found?.kind === 'key' && isHeldLock(found);
+    if (found?.kind === 'size') yield { ...address, spaceKeys: found.keys };
+    else if (found !== undefined && !isLock) yield address;
+  }
 }

@@ -13,6 +13,7 @@ const BATCH_BYTES: number = 1024 * 1024;
 
 interface ImportRoomOptions extends RoomOptions {
   readonly keepsExisting: boolean;
+  readonly mergesSpaces: boolean;
   readonly skipsSizeCheck: boolean;
 }
 

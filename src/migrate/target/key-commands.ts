@@ -29,9 +29,10 @@ export function isTooLarge(error: unknown): boolean {
   return error instanceof MemDbError && TOO_LARGE_ERRORS.includes(error.code);
 }
 
-/** An atomic database that commands are sent to. */
+/** An atomic database that commands are sent to, or one space, which takes the same commands. */
 export interface AtomicTarget {
   readonly database: number;
+  readonly space?: Uint8Array;
   /** Set by a restore: the version of its marker. Commands run only while the database has that marker. */
   readonly markerVersion?: number | undefined;
 }
@@ -135,14 +136,14 @@ export class KeyCommands {
   }
 
   async #run(key: Uint8Array, commands: readonly Words[], isWrite: boolean, isLong: boolean): Promise<RespValue[]> {
-    const { database, markerVersion } = this.atomic ?? {};
+    const { database, space, markerVersion } = this.atomic ?? {};
     const guard = markerVersion === undefined ? [] : [[UNCHANGED, RESTORE_MARKER, markerVersion]];
     const all: readonly Words[] = [...(isLong ? [[LONG_COMMANDS]] : []), ...guard, ...commands];
     const words = all.map((command) =>
       command.map((word) => (word instanceof Uint8Array ? word : textBytes(`${word}`))),
     );
-    const stored = database === undefined ? key : databaseKeyPrefix(database);
-    const options = { timeoutMs: this.#timeoutMs, ...(this.isInSpace && { space: true }) };
+    const stored = space ?? (database === undefined ? key : databaseKeyPrefix(database));
+    const options = { timeoutMs: this.#timeoutMs, ...((this.isInSpace || space !== undefined) && { space: true }) };
     const replies = await withRetries(() => sendCommands(this.#client, stored, words, isWrite, options)).catch(
       (error: unknown) => Promise.reject(isLong ? refusalOfLongRequest(error) : error),
     );

@@ -17,6 +17,8 @@ const KEYS_IN_FLIGHT = 16;
 export interface PresenceOptions extends ReadOptions, Pick<WriteOptions, 'keepsExisting' | 'stagingPrefix'> {
   /** The longest name that the nodes take. */
   readonly keyBytesMax: number;
+  /** A space keeps what it has, so none of that counts as replaced. */
+  readonly mergesSpaces?: boolean;
 }
 
 /** What a cluster holds already of the demand of one store, as after an earlier run. Sizes are live bytes. */
@@ -37,7 +39,7 @@ export async function readPresentData(store: StoreDemand, options: PresenceOptio
   await inParallel([...store.large.values()], KEYS_IN_FLIGHT, async (large) => {
     const staging = stagingAddressOf(large, stagingPrefix);
     const [stored, left] = [
-      await storedBytes(large, options),
+      large.isSpace && options.mergesSpaces ? 0 : await storedBytes(large, options),
       large.isUnbegun ? await storedBytes(staging, options) : 0,
     ];
     const present = keepsExisting && stored > 0 ? large.liveBytes : Math.min(stored, large.liveBytes);
@@ -75,7 +77,9 @@ async function storedBytes(address: KeyAddress, options: PresenceOptions): Promi
 
 async function presentShare(samples: readonly EntrySize[], options: PresenceOptions): Promise<number> {
   const shares = new Map<KeyAddress, number>();
-  const readable = [...new Set(samples.filter((sample) => isReadable(sample, options)))];
+  const readable = [
+    ...new Set(samples.filter((sample) => isReadable(sample, options) && !(sample.isSpace && options.mergesSpaces))),
+  ];
   const [counters, keys] = [true, false].map((is) => readable.filter(({ kind }) => (kind === 'counter') === is));
   await inParallel(counters, COUNTERS_IN_FLIGHT, async (sample) => {
     const sums = await readValues(options, sample.key).catch((error: unknown) =>

@@ -25,16 +25,15 @@ import { describeKey, type StoreEntry } from '../entry.js';
 import { idOf, placeOf } from '../key-address.js';
 import { withRetries } from './attempt.js';
 import { Demand, type LargeCollection, type StoreDemand } from './demand.js';
-import { type PresentData, readPresentData, removeLeftovers } from './present-data.js';
+import { type PresenceOptions, type PresentData, readPresentData, removeLeftovers } from './present-data.js';
 import type { ReadOptions } from './read-options.js';
 import { findUnchanged } from './unchanged-collections.js';
-import type { WriteOptions } from './write-options.js';
 
 export interface RoomOptions extends ReadOptions {
   readonly pause: (milliseconds: number) => Promise<void>;
 }
 
-export interface FitOptions extends Pick<WriteOptions, 'keepsExisting' | 'stagingPrefix'> {
+export interface FitOptions extends Pick<PresenceOptions, 'keepsExisting' | 'stagingPrefix' | 'mergesSpaces'> {
   /** The settings that are about to be set. */
   readonly settings?: readonly WireSetting[];
   /** Reads the source once more, if that is possible. */

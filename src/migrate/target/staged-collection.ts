@@ -76,7 +76,7 @@ export async function overOtherValue<Result>(
  */
 export class StagedCollection {
   readonly #commands: KeyCommands;
-  readonly #head: Omit<Part, 'elements' | 'entries'>;
+  #head: Omit<Part, 'elements' | 'entries'>;
   readonly #options: WriteOptions;
   readonly #stagingKey: Uint8Array;
   readonly #whole: WholeKeyCommands;
@@ -101,13 +101,15 @@ export class StagedCollection {
 
   /**
    * Adds the next part. After the last one it stores the collection at its key, and returns true; or false if that key
-   * exists and `replaces` is not set. After an error the collection is given up.
+   * exists and `replaces` is not set. After an error the collection is given up. `beforeStoring` is awaited just before
+   * each attempt to store a space, and may throw.
    */
-  async add(part: Part, replaces: boolean): Promise<boolean | undefined> {
+  async add(part: Part, replaces: boolean, beforeStoring?: () => Promise<void>): Promise<boolean | undefined> {
+    if (part.kind === 'space') this.#head = part;
     try {
       await (part.kind === 'space' ? this.#addKeys(part) : this.#addElements(this.#stagingKey, part));
       if (part.hasMore) return undefined;
-      const isStored = await this.#publish(replaces);
+      const isStored = await this.#publish(replaces, beforeStoring);
       await this.discard();
       return isStored;
     } catch (error) {
@@ -195,14 +197,16 @@ export class StagedCollection {
   }
 
   /** Stores the collection at its key. Returns false if that key exists and must not be replaced. */
-  async #publish(replaces: boolean): Promise<boolean> {
+  async #publish(replaces: boolean, beforeStoring?: () => Promise<void>): Promise<boolean> {
     const { key } = this.#head;
     // All fields of a hash, or all keys of a space, may have expired.
-    if (this.#writtenAtMs === undefined)
+    if (this.#writtenAtMs === undefined) {
+      await beforeStoring?.();
       return (
         replaces &&
         (await this.#writeAtKey(this.#commands.isInSpace ? OF_SPACE.remove : ['del', key], true)) !== undefined
       );
+    }
     if (this.#commands.atomic !== undefined) return this.#copyWithinDatabase(replaces);
     // The key's replicas may have to pull the pages first. The expiry of the staging key limits the wait.
     for (;;) {
@@ -211,6 +215,7 @@ export class StagedCollection {
       if (root === undefined) throw new CollectionError(STAGING_KEY_LOST);
       this.#requireOwn(stagedUntilMs);
       const adopt = ['memdb.adopt', key, root, hash, this.#expiryMs(stagedUntilMs), Number(replaces)];
+      await beforeStoring?.();
       const adoption = await this.#writeAtKey(seal === undefined ? adopt : [...adopt, seal], replaces);
       if (adoption !== Adoption.pulling) return adoption === Adoption.done;
     }

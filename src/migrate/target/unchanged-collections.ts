@@ -13,6 +13,7 @@ class Digest {
   readonly #ordered: Hash = createHash('sha256');
   #unordered = 0n;
   #parts = 0;
+  #expiresAtMs: number | undefined;
   /** Stands for the current key of a space. */
   #name = '';
   #isWhole = false;
@@ -22,10 +23,13 @@ class Digest {
   add(entry: StoreEntry): void {
     this.#isSound &&= entry.kind !== 'key' && !this.#isWhole && entry.number === ++this.#parts;
     if (entry.kind === 'key') return;
-    if (entry.number === 1) this.#ordered.update(`${typeOfPart(entry)} ${entry.expiresAtMs}`);
     this.#isWhole = !entry.hasMore;
     if (entry.kind === 'space') for (const inner of entry.entries) this.#addKey(inner);
     else this.#addElements(entry);
+    if (entry.number === 1) this.#expiresAtMs = entry.expiresAtMs;
+    if (entry.hasMore) return;
+    const expiresAtMs = entry.kind === 'space' ? entry.expiresAtMs : this.#expiresAtMs;
+    this.#ordered.update(`${typeOfPart(entry)} ${expiresAtMs}`);
   }
 
   /** Both sides of a space that is exported or backed up have its keys in order. */

@@ -1,6 +1,14 @@
 import { byteText } from '@memdb/protocol';
 import type { CollectionPart, Element } from '../collection-part.js';
-import { bytesOfEntry, type EntryOrRejection, follows, type KeyEntry, type Part, type StoreEntry } from '../entry.js';
+import {
+  bytesOfEntry,
+  type EntryOrRejection,
+  follows,
+  type KeyEntry,
+  type Part,
+  type SpacePart,
+  type StoreEntry,
+} from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
 import { CollectionError } from './key-commands.js';
 import { readInOrder } from './read-in-order.js';
@@ -31,7 +39,7 @@ function joined(parts: readonly Part[]): Part {
     entries.set(byteText(entry.key), entry.kind === 'key' ? entry : joinedElements(inner));
     inner = [];
   }
-  return { ...first, entries: [...entries.values()], hasMore: false };
+  return { ...(parts.at(-1) as SpacePart), entries: [...entries.values()], number: 1 };
 }
 
 function joinedElements(parts: readonly CollectionPart[]): CollectionPart {

@@ -73,15 +73,25 @@ function fitsCommit(entry: KeyEntry): boolean {
   return entry.kind === 'key' || (entry.type !== 'stream' && entry.elements.every(({ length }) => length <= 2));
 }
 
+/** The command that sets the expiry of a space; none if it has none. */
+export function spaceExpiryCommands(space: SpacePart, nowMs: number): Words[] {
+  return expiryCommands(space, nowMs).map(([name, ms]) => [
+    SpaceCommand.expire,
+    name === 'pexpire' ? 'px' : 'pxat',
+    ms,
+  ]);
+}
+
 /**
- * The command that replaces a space, and that is taken back as a whole if a write fails. Undefined if the space must be staged.
+ * The command that writes a space, and that is taken back as a whole if a write fails. With `drops`, it first removes all that the
+ * space has. Undefined if the space must be staged.
  */
-export function spaceCommit(space: SpacePart, nowMs: number): Words | undefined {
-  if (space.hasMore || !space.entries.every(fitsCommit)) return undefined;
+export function spaceCommit(space: SpacePart, drops: boolean, nowMs: number): Words | undefined {
+  if (space.hasMore || space.number > 1 || !space.entries.every(fitsCommit)) return undefined;
   const writes: Words[] = [
-    [SpaceCommand.drop],
+    ...(drops ? [[SpaceCommand.drop]] : []),
     ...space.entries.flatMap((entry) => innerCommands(entry, nowMs)),
-    ...expiryCommands(space, nowMs).map(([name, ms]) => [SpaceCommand.expire, name === 'pexpire' ? 'px' : 'pxat', ms]),
+    ...spaceExpiryCommands(space, nowMs),
   ];
   return ['memdb.commit', ...writes.flatMap((words) => [words.length, ...words])];
 }

@@ -5,6 +5,22 @@ const TARGET = 'dist/src/migrate/target';
 /** Planted in what imports and restores share. */
 export const COPY_MUTANTS: readonly Mutant[] = [
   {
+    name: 'import-drops-a-checked-space',
+    why: 'An import empties a small space that it has checked, with the keys that were written since.',
+    test: 'test/cli/import.spaces.sim.test.ts',
+    file: `${TARGET}/commit-space.js`,
+    find: "action !== 'overwrite'",
+    replace: 'true',
+  },
+  {
+    name: 'import-trusts-an-early-check',
+    why: 'An import stores a staged space without regard to the writes since its check.',
+    test: 'test/cli/import.spaces.sim.test.ts',
+    file: `${TARGET}/space-import.js`,
+    find: 'guard.confirm(part)',
+    replace: 'Promise.resolve()',
+  },
+  {
     name: 'repeated-copy-adds-again',
     why: 'A repeated run adds the sum of a counter without regard to what the counter has.',
     workload: 'copies',

@@ -2,7 +2,8 @@ import { gzipSync } from 'node:zlib';
 import test from 'ava';
 import type { EntryOrRejection } from '../../../src/migrate/entry.js';
 import { readCsv } from '../../../src/migrate/files/csv.js';
-import { entryToJson, readJsonLines } from '../../../src/migrate/files/json-lines.js';
+import { entryToJson } from '../../../src/migrate/files/entry-json.js';
+import { readJsonLines } from '../../../src/migrate/files/json-lines.js';
 import { readFile } from '../../../src/migrate/files/read-file.js';
 import { readText } from '../../../src/migrate/files/read-text.js';
 
@@ -91,6 +92,42 @@ test('a CSV file that would be misread is refused as a whole', async (t) => {
     message: /not UTF-8.*--encoding/,
   });
   await t.throwsAsync(read(t, 'csv', 'key,value\n', 'latin'), { message: /no encoding "latin"/ });
+});
+
+test('joined tables are read with their own headers', async (t) => {
+  for (const header of ['key,value', '\ufeffkey,value', '\ufeff"Key","Value"'])
+    t.deepEqual(await read(t, 'any', `\ufeffkey,value\r\na,1\r\n${header}\r\nb,2\r\n`), ['a=1', 'b=2']);
+  t.deepEqual(await read(t, 'any', 'key,value\na,1\nvalue,ttl,key\n2,1m,b\n'), ['a=1', 'b=2 60s']);
+  t.deepEqual(await read(t, 'any', 'space,key,value\nt,key,value\nspace,key,value\nt,b,2\n'), ['space t of 2']);
+  t.deepEqual(await read(t, 'any', 'key,value\na,\nb,1\nPrices,\n,\nkey,value\n\ufeffc,2\nd,\n'), [
+    'a=',
+    'b=1',
+    'line 4: it may be the title of the tab',
+    'line 7: it begins with a byte order ma',
+    'd=',
+  ]);
+  for (const header of ['key;value', 'key, value'])
+    await t.throwsAsync(read(t, 'any', `key,value\na,1\n${header}\nb;1,5\n`), { message: /further table in line 3/ });
+});
+
+test('rows of data above the header are not skipped as a title', async (t) => {
+  await t.throwsAsync(read(t, 'any', 'Prices,\napple,"1,5"\nkey,value\npear,2\n'), {
+    message: /row of data in line 2/,
+  });
+  t.deepEqual(await read(t, 'any', '"Prices, May",\n# a,b\n"Open\nkey,value\npear,2\n'), ['pear=2']);
+});
+
+test('a row without a space is refused in a table of spaces, unless it says where it belongs', async (t) => {
+  t.deepEqual(await read(t, 'any', 'space,key,value\nt,a,1\n,b,2\n ,c,3\n'), [
+    'line 3: its space is empty. Name the s',
+    'line 4: its space is empty. Name the s',
+    'line 2: the space "t" is left out: lin',
+  ]);
+  t.deepEqual(await read(t, 'any', 'space,store,key,counter,value\nt,,a,,1\n,main,b,,2\n,,,c,3\n'), [
+    'space t of 1',
+    'b=2',
+    'counter c=3',
+  ]);
 });
 
 test('an unclosed quote does not silently swallow later rows', async (t) => {

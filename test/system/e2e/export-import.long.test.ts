@@ -4,7 +4,7 @@ import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
-import { entryToJson } from '../../../src/migrate/files/json-lines.js';
+import { entryToJson } from '../../../src/migrate/files/entry-json.js';
 import { readFile } from '../../../src/migrate/files/read-file.js';
 import { withoutOrigin } from '../../harness/support/export-text.js';
 import { runMemDb } from './memdb-process.js';
@@ -31,7 +31,7 @@ const counter = fc.record({ name, amount, consistency: fc.constantFrom('quorum' 
 
 /** CSV as most programs write it: quoted only where necessary. */
 function csvOf(lines: readonly Line[]): string {
-  const cellOf = (text = '') => (/[",\r\n]|^\s+$/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
+  const cellOf = (text = '') => (/[",\r\n]|^\s+$|^\ufeff/.test(text) ? `"${text.replaceAll('"', '""')}"` : text);
   const rows = lines.map((line) => COLUMNS.map((column) => cellOf(line[column])));
   return [COLUMNS, ...rows].map((cells) => `${cells.join(',')}\r\n`).join('');
 }

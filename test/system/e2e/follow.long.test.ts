@@ -130,6 +130,7 @@ test('following works with an ACL user and TLS, names missing rights, and fails 
   await allowAsAdvised(stderr);
 
   await run(['set', 'left over', '1']);
+  for (const key of ['a', 'b']) await run(['set', key, '1', '--space', 'tenant']);
   const follower = startFollower(t, node.url, source, ['--mirror', '--yes']);
   await untilInStep(follower);
   await redis.lmove('jobs', 'active', 'LEFT', 'RIGHT');
@@ -140,5 +141,5 @@ test('following works with an ACL user and TLS, names missing rights, and fails 
   await follower.printed(/no link to the source/);
   const ended = await stopFollower(follower);
   t.is(ended.code, 1);
-  t.regex(ended.stdout, /1 removed; writes of the source are missing/);
+  t.regex(ended.stdout, /3 removed; writes of the source are missing/);
 });

@@ -52,7 +52,7 @@ test('a dry run names what would not work', async (t) => {
     /^keys +4: /m,
     /^database +an atomic one .*MULTI \(1\)/m,
     /^lacking commands .*SWAPDB \(1\)/m,
-    /^above a limit +key "long": .*2000 bytes, and limits.max_value is 1024/m,
+    /^refused +key "long": .*2000 bytes, and limits.max_value is 1024/m,
   ])
     t.regex(`${stdout}`, row);
   t.is(`${(await run('export')).stdout}`, '');
