@@ -579,11 +579,14 @@ test('export prints all readable entries, and names the counters that it cannot 
     return 7n;
   };
   const client = {
-    keysPage: async () => ({ keys: [Buffer.from('k')] }),
     getVersion: async () => ({ bytes: Buffer.from('v') }),
     countersBytes: () => keysOf(['over', 'under']),
     counter: (name: Uint8Array) => ({ parts: async () => [{ value: await read(name) }] }),
-    admin: { status: async () => ({}), topology: async () => ({ highestNumber: 1 }) },
+    admin: {
+      status: async () => ({}),
+      topology: async () => ({ highestNumber: 1 }),
+      valuePage: async () => ({ keys: [{ key: Buffer.from('k') }] }),
+    },
     contains: async () => false,
     relayCommands: async (_key: unknown, commands: unknown[]) => ({
       replies: commands.map(() => Buffer.from('$-1\r\n')),
@@ -881,7 +884,7 @@ test('the shell uses one connection, continues after errors, and exits with the 
 /** One node without limits. */
 const ROOMY = {
   admin: {
-    status: async () => ({ number: 1 }),
+    status: async () => ({ number: 1, limits: [], databases: [] }),
     topology: async () => ({
       nodes: [{ number: 1 }],
       partitions: 1,
