@@ -5,7 +5,7 @@
 
   <groupId>memdb</groupId>
   <artifactId>memdb-client</artifactId>
-  <version>0.9.0</version>
+  <version>0.10.0</version>
   <name>MemDB client</name>
   <description>The Java client of MemDB, a leaderless and durable key-value database.</description>
   <licenses>

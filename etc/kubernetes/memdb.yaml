@@ -144,7 +144,7 @@ spec:
       terminationGracePeriodSeconds: 40
       containers:
         - name: manager
-          image: "registry.example/memdb:0.9.0"
+          image: "registry.example/memdb:0.10.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -253,7 +253,7 @@ spec:
         # This runs once in each new pod, and not when the node's container restarts. So a pod that has left stays out
         # until it is scaled away, and joins as a new node when it is scaled up again.
         - name: clear-if-left
-          image: "registry.example/memdb:0.9.0"
+          image: "registry.example/memdb:0.10.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -272,7 +272,7 @@ spec:
         # New pods join one at a time. Below cluster format 4, partitions that get two new replicas at once refuse
         # requests until the other nodes have resolved their names and connected to them.
         - name: wait-for-turn
-          image: "registry.example/memdb:0.9.0"
+          image: "registry.example/memdb:0.10.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -308,7 +308,7 @@ spec:
             - { name: tls, mountPath: /etc/memdb-tls, readOnly: true }
       containers:
         - name: memdb
-          image: "registry.example/memdb:0.9.0"
+          image: "registry.example/memdb:0.10.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

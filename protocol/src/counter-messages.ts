@@ -138,7 +138,7 @@ export function readCounterEntries(
   return register === Register.held ? NO_BALLOT : undefined;
 }
 
-/** Encodes a counterEntries reply. `vote` is what `readCounterEntries` returns; a ballot needs the capability `oneCounterSum`. */
+/** Encodes a counterEntries reply. `vote` is what `readCounterEntries` returns. */
 export function encodeCounterEntries(list: CounterEntryList, vote: Ballot | undefined): Uint8Array {
   const register = vote === undefined ? Register.none : vote.counter === 0 ? Register.held : Register.voted;
   const entriesEnd = counterListBytes(list, 0);

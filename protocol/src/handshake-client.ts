@@ -107,7 +107,7 @@ export class ClientHandshake {
   start(out: OutgoingBuffer): void {
     const { role, keyId, identity, clusterId, generation, bootNonce, advertisedAddress } = this.#options;
     const { random, keyAgreement = naclAgreement } = this.#options;
-    const { min, max, features } = offerOf(this.#options, role);
+    const { min, max, features } = offerOf(this.#options);
     const pair = keyAgreement.newPair(random);
     const nonce = new Uint8Array(NONCE_BYTES);
     random(nonce);
@@ -204,8 +204,8 @@ export class ClientHandshake {
 
   /** The reason to reject a node even though it is authenticated, if there is one. */
   #rejectionReason(welcome: Welcome): MemDbError | undefined {
-    const { identity, bootNonce, clusterId, role } = this.#options;
-    const { min, max, features } = offerOf(this.#options, role);
+    const { identity, bootNonce, clusterId } = this.#options;
+    const { min, max, features } = offerOf(this.#options);
     if (welcome.version < min || welcome.version > max) {
       return new MemDbError(
         'unsupported-version',

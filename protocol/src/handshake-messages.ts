@@ -38,7 +38,7 @@ export interface HandshakeOptions {
   readonly bootNonce?: Uint8Array | undefined;
   /** Feature bits to offer. Default: all that this version knows. */
   readonly features?: number | undefined;
-  /** Nodes only: the highest cluster format to offer to another node. */
+  /** The highest cluster format that this side knows, or as a node offers. */
   readonly format?: number | undefined;
   /** Fills `bytes` with cryptographically strong randomness. */
   readonly random: (bytes: Uint8Array) => void;
@@ -48,12 +48,13 @@ export interface HandshakeOptions {
   readonly versions?: { readonly min: number; readonly max: number } | undefined;
 }
 
-/** What a side offers if the dialer has this role. Between nodes, the highest version is the highest format. */
-export function offerOf(
-  { features = FEATURES_KNOWN, format = 1, versions }: HandshakeOptions,
-  role: Role,
-): { readonly min: number; readonly max: number; readonly features: number } {
-  const max = role === Role.node ? Math.max(format, PROTOCOL_VERSION) : PROTOCOL_VERSION;
+/** What a side offers. Its highest version is its highest format, so the chosen version is the format that both sides know. */
+export function offerOf({ features = FEATURES_KNOWN, format = 1, versions }: HandshakeOptions): {
+  readonly min: number;
+  readonly max: number;
+  readonly features: number;
+} {
+  const max = Math.max(format, PROTOCOL_VERSION);
   return { min: PROTOCOL_VERSION, max, ...versions, features: (features | featuresOfFormat(format)) >>> 0 };
 }
 

@@ -182,7 +182,7 @@ export class ServerHandshake {
     const hello = decodeHello(helloBody);
     const refusal = this.#refuseIfHelloUnacceptable(hello, out);
     if (refusal !== undefined) return refusal;
-    const offer = offerOf(this.#options, hello.role);
+    const offer = offerOf(this.#options);
     const version = Math.min(hello.versionMax, offer.max);
     const common = (hello.features & offer.features) >>> 0;
 
@@ -228,7 +228,7 @@ export class ServerHandshake {
    * precede authentication, as they reveal nothing secret. Returns undefined if the peer passes.
    */
   #refuseIfHelloUnacceptable(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
-    const { min, max } = offerOf(this.#options, hello.role);
+    const { min, max } = offerOf(this.#options);
     if (hello.versionMax < min || hello.versionMin > max) {
       const ranges = `this node speaks protocol versions ${min} to ${max}, the peer ${hello.versionMin} to ${hello.versionMax}`;
       return failHandshake(

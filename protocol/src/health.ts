@@ -43,8 +43,6 @@ export interface PurgeBlock {
 export interface KeysReport {
   /** The same for two nodes exactly if they have the same keys with the same rights, in any order. */
   readonly digest: string;
-  /** Whether a key is restricted, or has the role `viewer`. The manager of 0.8.0 refuses a status without it. */
-  readonly hasRights?: boolean;
 }
 
 /** Part of a node's `status` reply, present if it encrypts its log. */

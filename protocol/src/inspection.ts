@@ -75,6 +75,8 @@ export interface ReportedConnection {
   readonly lastOperation: string;
   /** The bytes of replies that the client has not read yet. */
   readonly unsentBytes: number;
+  /** The newest cluster format that both a client of MemDB's protocol and its node know. Clients before 0.10.0 state none. */
+  readonly format?: number | undefined;
   /** The remaining fields describe Redis connections only. */
   readonly database?: number;
   readonly library?: string;

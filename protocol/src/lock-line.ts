@@ -1,7 +1,5 @@
-import { Buffer } from 'node:buffer';
-import { TextDecoder, TextEncoder } from 'node:util';
+import { TextDecoder } from 'node:util';
 import { byteText, textBytes, viewOf } from './bytes.js';
-import { type CommandWords, encodeCommands } from './commands.js';
 import { MemDbError, ProtocolError } from './errors.js';
 import { keyHash } from './key-hash.js';
 import { Flag, Opcode } from './opcodes.js';
@@ -17,7 +15,7 @@ export const KEY_HOLDS_LOCK =
 const HOLDER_BYTES = 21;
 /** So many fit into a frame at the smallest limits of a node. */
 const WAITERS_MAX = 1024;
-const [ENCODER, DECODER] = [new TextEncoder(), new TextDecoder()];
+const DECODER = new TextDecoder();
 
 /** A place in the line of a lock. The first ticket is the holder's. */
 export interface LockTicket {
@@ -65,94 +63,6 @@ export function encodeLineEdits(edits: readonly LockEdit[]): string {
     text += `${text === '' ? '' : '\n'}${LOCK_VERBS.indexOf(verb)}${sent}`;
   }
   return text;
-}
-
-/**
- * Makes the edits in a cluster of format 8, and for clients of release 0.8.0. It returns the key's value after them, and leaves a
- * value alone that is no lock. Nodes recognize its text, so that must not change.
- */
-const EDIT_SCRIPT = `local text, line = redis.call('get', KEYS[1]), {}
-if text then
-  local isJson, first = pcall(cjson.decode, text)
-  if not (isJson and type(first) == 'table' and first.holder and first.nonce and first.leaseMs) then return text end
-  line, first.waiters = first.waiters or {}, nil
-  table.insert(line, 1, first)
-end
-local places, count, isChanged = {}, #line, false
-for at, ticket in ipairs(line) do places[ticket.holder] = at end
-for _, edit in ipairs(cjson.decode(ARGV[1])) do
-  local verb, ticket = edit.verb, edit.ticket
-  local at = places[ticket.holder]
-  if not at then
-    if verb == 'join' or (verb == 'take' and count == 0) then
-      line[#line + 1], places[ticket.holder], count, isChanged = ticket, #line + 1, count + 1, true
-    end
-  elseif verb == 'renew' then line[at], isChanged = ticket, true
-  elseif verb == 'leave' or (verb == 'evict' and line[at].nonce == ticket.nonce) then
-    line[at], places[ticket.holder], count, isChanged = false, nil, count - 1, true
-  end
-end
-if not isChanged then return text end
-local first, waiters = nil, {}
-for _, ticket in ipairs(line) do
-  if ticket and first then waiters[#waiters + 1] = ticket elseif ticket then first = ticket end
-end
-if not first then redis.call('del', KEYS[1]) return false end
-if #waiters > 0 then first.waiters = waiters end
-text = cjson.encode(first)
-redis.call('set', KEYS[1], text)
-return text`;
-const [EVAL, SCRIPT, ONE] = [ENCODER.encode('eval'), ENCODER.encode(EDIT_SCRIPT), ENCODER.encode('1')];
-
-export function lockEditCommand(key: Uint8Array, edits: readonly LockEdit[]): CommandWords {
-  // A ticket that was refused for its value must still be able to leave.
-  const sent = edits.map(({ verb, ticket }) => ({
-    verb,
-    ticket: verb === 'leave' || verb === 'evict' ? { holder: ticket.holder, nonce: ticket.nonce } : ticket,
-  }));
-  return [EVAL, SCRIPT, ONE, key, ENCODER.encode(JSON.stringify(sent))];
-}
-
-/** What all encoded edits have in common: from behind the RESP version up to the length of the key. */
-const EDIT_HEAD: Buffer = Buffer.from(
-  encodeCommands([[EVAL, SCRIPT, ONE, new Uint8Array(0), new Uint8Array(0)]], 2).subarray(1, -8),
-);
-
-const EDITS_LAST_BYTE: number = ']'.charCodeAt(0);
-
-/** Where the key of the `lockEditCommand` that ends these encoded commands begins; -1 if none does. Hot path. */
-function keyOfEdit(bytes: Uint8Array, view: DataView, start: number, end: number): number {
-  const lastAt = end - EDIT_HEAD.length - 8;
-  if (start >= lastAt || bytes[end - 1] !== EDITS_LAST_BYTE) return -1;
-  let at = start + 1;
-  if (!isEditAt(bytes, at)) {
-    // A node puts one command before it, with the rights of a restricted client.
-    let words = view.getUint32(at, true);
-    for (at += 4; words > 0 && at <= lastAt; words--) at += 4 + view.getUint32(at, true);
-    if (at > lastAt || !isEditAt(bytes, at)) return -1;
-  }
-  return at + EDIT_HEAD.length;
-}
-
-/** Whether a `lockEditCommand` ends these encoded commands. Hot path. */
-export function isLockEdit(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-  return keyOfEdit(bytes, view, start, end) !== -1;
-}
-
-/** The edits of the `lockEditCommand` that ends these encoded commands, if one does. Hot path. */
-export function decodeLockEdits(bytes: Uint8Array, view: DataView, start: number, end: number): LockEdit[] | undefined {
-  const keyAt = keyOfEdit(bytes, view, start, end);
-  if (keyAt === -1) return undefined;
-  try {
-    const edits: LockEdit[] = JSON.parse(DECODER.decode(bytes.subarray(keyAt + 8 + view.getUint32(keyAt, true), end)));
-    return edits.filter(({ ticket }) => isTicketId(ticket.holder));
-  } catch {
-    return undefined;
-  }
-}
-
-function isEditAt(bytes: Uint8Array, at: number): boolean {
-  return EDIT_HEAD.compare(bytes, at, at + EDIT_HEAD.length) === 0;
 }
 
 /** Whether a holder has the form that clients give it. */

@@ -67,7 +67,7 @@ const OUTCOME_OFFSET = STAMP_NODE_OFFSET + 2;
  * `cancelled`: a `resolve` request cancelled it. `failed`: its comparison failed. In all cases but `applied`, the first
  * attempt may still be in flight.
  *
- * From cluster format 9 on, an entry may be a summary, which stands for the dropped ids of its session up to its own sequence.
+ * An entry may be a summary, which stands for the dropped ids of its session up to its own sequence.
  * `forgottenRetries`: the key refuses their retries. `forgotten`: it refuses their first attempts too.
  */
 export const SerialVerdict = {

@@ -25,7 +25,7 @@ export const VERSION_HEADER_BYTES = 16;
 
 /** Flag of a rejected record in a `streamAck`: the key is managed by Paxos there, so ordinary writes are refused. */
 export const REFUSED_SERIAL = 1;
-/** Likewise, from cluster format 9 on: the receiver cannot tell whether it held this version before. */
+/** Likewise: the receiver cannot tell whether it held this version before. */
 export const REFUSED_UNSURE = 2;
 /**
  * Frame flag of the reply to a `readVersion` or `repair`: the replica does not count among those that hold the version. It is

@@ -26,7 +26,7 @@ export interface LagReport {
   readonly databases: readonly number[];
   /** The number of such collections in the other databases. */
   readonly collections: number;
-  /** The atomic databases whose outdated copy this node has dropped, and of which it has none yet. Releases before 0.8.0 leave it out. */
+  /** The atomic databases whose outdated copy this node has dropped, and of which it has none yet. */
   readonly dropped?: readonly number[];
 }
 

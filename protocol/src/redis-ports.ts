@@ -6,7 +6,7 @@ import { ADDRESS_BYTES_MAX } from './limits.js';
 export interface RedisPorts {
   readonly data: string;
   readonly sentinel: string;
-  /** The port for clients of Redis Cluster. Only a cluster with the capability `shardPorts` may send one. */
+  /** The port for clients of Redis Cluster. */
   readonly cluster: string;
 }
 

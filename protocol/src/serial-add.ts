@@ -22,7 +22,7 @@ export interface SerialAdd {
   readonly answered?: AnsweredRange | undefined;
   /** Whether this is a retry, so that an earlier attempt of the request may have arrived. */
   readonly isRepeated: boolean;
-  /** Whether the reply waits until all replicas have the add. It needs the capability `oneCounterSum`. */
+  /** Whether the reply waits until all replicas have the add. */
   readonly awaitsAll?: boolean | undefined;
 }
 

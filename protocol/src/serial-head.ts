@@ -34,7 +34,7 @@ const DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG = 32;
 const HAS_BASE_VERSION_FLAG = 64;
 const HAS_DROPPED_RETRY_BOUND_FLAG = 128;
 const CONTENT_KIND_MASK = 0x300;
-/** Flag of an encoded Paxos state: only plain writes have made its value. It needs cluster format 9. */
+/** Flag of an encoded Paxos state: only plain writes have made its value. */
 const IS_PLAIN_VALUE_FLAG = 0x400;
 const UNUSED_FLAGS = 0x800;
 /**

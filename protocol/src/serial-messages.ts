@@ -49,7 +49,7 @@ export type SerialAnswer =
       readonly state: SerialState;
       /** The acceptor's purge watermark, if purges also erase Paxos states. */
       readonly floor?: WireFloor | undefined;
-      /** The entries of a counter, with a promise for its register. They need the capability `oneCounterSum`. */
+      /** The entries of a counter, with a promise for its register. */
       readonly entries?: CounterEntryList | undefined;
     }
   | { readonly kind: 'accepted' };

@@ -10,7 +10,7 @@ export const STAMP_WINDOW_MAX: number = 2 ** 22;
 /** The most that terms add to a frame. */
 export const TERMS_BYTES_MAX = 40;
 
-/** The frame flag of `passesReads`. Nodes of release 0.8.0 ignore it. */
+/** The frame flag of `passesReads`. */
 const PASSES_READS = 8192;
 const NONE: number = Number.POSITIVE_INFINITY;
 const TERM_FLAGS: number = Flag.bound | Flag.floor | Flag.since | Flag.followedUpTo | Flag.follows;

@@ -52,7 +52,7 @@ export class KeyRing {
   /** What a node's status says about its keys, so that nodes with different files can be named. */
   report(): KeysReport {
     const digest = createHash('sha256').update(this.#keys.map(formatKey).sort().join('')).digest('hex').slice(0, 16);
-    return { digest, hasRights: this.#keys.some(({ role, rights }) => role === 'viewer' || rights !== undefined) };
+    return { digest };
   }
 
   /** The key to use for outgoing connections in a role: the first key of that role in the keys file. */

@@ -5,7 +5,6 @@ import {
   COUNTER_VALUE_BYTES,
   Consistency,
   CounterEntryList,
-  capabilitiesOf,
   compareBallots,
   counterListBytes,
   ErrorCode,
@@ -383,12 +382,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
   protected override finish(read: CounterRead): void {
     const { target, opcode, correlation, deadlineMs, isPatient, name, hash, hasRegister, isDeletion, consistency } =
       read;
-    const { replies, onRegister, sets } = this.#options;
+    const { replies, onRegister } = this.#options;
     const { list } = read.merged;
     // A proposer counts the entries that it holds, and may have missed their removals. One replica's register may be undecided.
-    const needsRegister = isDeletion
-      ? hasRegister || (read.hasRemoved && capabilitiesOf(sets.format).oneCounterSum)
-      : hasRegister && !read.isQuorum(read.voters);
+    const needsRegister = isDeletion ? hasRegister || read.hasRemoved : hasRegister && !read.isQuorum(read.voters);
     this.release(read);
     if (target === undefined) return;
     if (opcode === Opcode.counterSurvey) {

@@ -1,14 +1,11 @@
 import {
   CounterEntryList,
-  capabilitiesOf,
   counterHash,
   decodeCounterName,
   encodeCounterEntries,
-  NO_BALLOT,
   Opcode,
   readCounterMerge,
 } from '@memdb/protocol';
-import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { type Replies, type ReplyTarget, refusal } from '../requests/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
@@ -21,7 +18,6 @@ export interface CounterReplicaOptions {
   readonly store: Store;
   readonly replies: Replies;
   readonly hashSeed: number;
-  readonly sets: ReplicaSets;
   readonly onOwnWritesRecovered: () => void;
 }
 
@@ -35,14 +31,12 @@ export class CounterReplica {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #hashSeed: number;
-  readonly #sets: ReplicaSets;
   readonly #onOwnWritesRecovered: () => void;
   readonly #scratchEntries: CounterEntryList = new CounterEntryList();
   /** Number of replies that are waiting for a log sync. */
   #repliesAwaitingSync = 0;
 
-  constructor({ store, replies, hashSeed, sets, onOwnWritesRecovered }: CounterReplicaOptions) {
-    this.#sets = sets;
+  constructor({ store, replies, hashSeed, onOwnWritesRecovered }: CounterReplicaOptions) {
     this.#store = store;
     this.#replies = replies;
     this.#hashSeed = hashSeed;
@@ -67,11 +61,7 @@ export class CounterReplica {
     const { entries: own } = this.#store;
     entries.clear();
     own.collectEntries(hash, view, start, length, entries);
-    const { vote } = own;
-    const answer = encodeCounterEntries(
-      entries,
-      capabilitiesOf(this.#sets.format).oneCounterSum ? vote : vote && NO_BALLOT,
-    );
+    const answer = encodeCounterEntries(entries, own.vote);
     this.#replyOnceSynced(target, Opcode.counterEntries, correlation, answer, own.lastLsn);
   }
 

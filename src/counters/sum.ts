@@ -76,11 +76,11 @@ function weightOf(entries: CounterEntryList, index: number, wallMs: number): num
 }
 
 /** Like `CounterSum.setToSumOf`, for each expiry. It leaves out the entries that are no newer than the Lamport counter `since`. */
-export function partsOfEntries(entries: CounterEntryList, wallMs: number, since = -1): CounterParts {
+export function partsOfEntries(entries: CounterEntryList, wallMs: number): CounterParts {
   const parts: CounterParts = new Map();
   for (let index = 0; index < entries.count; index++) {
     const weight = weightOf(entries, index, wallMs);
-    if (weight === 0 || entries.counter(weight === 1 ? index : entries.counterpartOf(index)) <= since) continue;
+    if (weight === 0) continue;
     const high = BigInt(entries.addedHigh(index) - entries.subtractedHigh(index));
     const sum = (high << 32n) + BigInt(entries.addedLow(index) - entries.subtractedLow(index));
     addToPart(parts, entries.expiresAtMs(index), BigInt(weight) * sum);

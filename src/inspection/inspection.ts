@@ -1,10 +1,4 @@
-import {
-  type ActivityReport,
-  decodeLockEdits,
-  Namespace,
-  type ReportedConnection,
-  type SlowRequestsReport,
-} from '@memdb/protocol';
+import { type ActivityReport, Namespace, type ReportedConnection, type SlowRequestsReport } from '@memdb/protocol';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { listHolders } from '../model/edit-line.js';
 import { DEFAULT_TRACE_ONE_IN_N } from '../model/limits.js';
@@ -15,7 +9,7 @@ import type { Turn } from '../ports/turn.js';
 import type { OperationLog } from '../requests/operation-log.js';
 import { PerRequestReplyTarget, type Request } from '../requests/request.js';
 import { Trace } from '../requests/traces.js';
-import { editsLock } from '../serial/lock-guard.js';
+import { changesLine } from '../serial/lock-guard.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { Activity } from './activity.js';
 import type { ClientConnection } from './client-connection.js';
@@ -78,7 +72,7 @@ export class Inspection {
    */
   onOperation(request: Request, serial: SerialOperation | undefined): void {
     if (request.isForwarded) return;
-    if (serial !== undefined && editsLock(serial)) this.#noteTickets(request.target.session, serial);
+    if (serial !== undefined && changesLine(serial)) this.#noteTickets(request.target.session, serial);
     const weight = this.#weightOfNext(request.opcode);
     if (weight !== 0) this.#follow(request, serial, weight);
   }
@@ -103,12 +97,9 @@ export class Inspection {
   }
 
   /** Hot path. */
-  #noteTickets(session: object, { task, change: { value } }: SerialOperation): void {
+  #noteTickets(session: object, { change }: SerialOperation): void {
     const address = this.#connections.get(session)?.describe().address;
-    const { bytes, view, start, length } = value;
-    if (address === undefined) return;
-    if (task === 'change') listHolders(value, this.ticketSenders, address);
-    else this.ticketSenders.note(decodeLockEdits(bytes, view, start, start + length) ?? [], address);
+    if (address !== undefined) listHolders(change.value, this.ticketSenders, address);
   }
 
   /** 0 unless the next operation of this kind is sampled. Hot path. */

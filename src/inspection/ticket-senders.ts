@@ -9,10 +9,6 @@ export class TicketSenders {
   #newer: NameMap<string> = new NameMap();
   #older: NameMap<string> = new NameMap();
 
-  note(edits: readonly LockEdit[], address: string): void {
-    for (const { verb, ticket } of edits) this.onEdit(verb, ticket.holder, address);
-  }
-
   /** Hot path. */
   onEdit(verb: LockEdit['verb'], holder: string, address: string): void {
     if (verb === 'leave') this.#newer.delete(holder);

@@ -1,6 +1,5 @@
 import {
   Consistency,
-  capabilitiesOf,
   copyBytes,
   Opcode,
   OutgoingBuffer,
@@ -145,7 +144,7 @@ export class BatchReads extends QuorumReads<Comparison> {
   }
 
   #mayCompare(keyLength: number): boolean {
-    return VERSION_HEADER_BYTES + keyLength <= BODY_BYTES_MAX && capabilitiesOf(this.#options.sets.format).wholeBatches;
+    return VERSION_HEADER_BYTES + keyLength <= BODY_BYTES_MAX;
   }
 
   /** The first replica of a cache must see all reads, since it evicts. */

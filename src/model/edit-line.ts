@@ -5,7 +5,7 @@ import { Span } from './span.js';
 // The edits of a lock's line, as the effect `line` of a `change` has them (PROTOCOL.md, "Locks").
 
 const [LINE_FEED, COMMA, ZERO] = Buffer.from('\n,0');
-/** A line begins with the field `at`, and then one of these. The script writes them in the order of Lua's tables. */
+/** A line begins with the field `at`, and then one of these. Lines that release 0.8.0 has stored have any of them. */
 const FIRST_FIELD: number = wordOf('{"at');
 const SECOND_FIELDS: readonly number[] = ['nonce', 'leaseMs', 'waiters'].map(wordOf);
 /** No line is shorter, and its second field begins in the first half of that. */

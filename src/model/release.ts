@@ -1,2 +1,2 @@
 /** The release number, as in package.json. */
-export const RELEASE = '0.9.0';
+export const RELEASE = '0.10.0';

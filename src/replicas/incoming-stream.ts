@@ -1,5 +1,4 @@
 import {
-  capabilitiesOf,
   FRAME_HEADER_BYTES,
   frameEpoch,
   Opcode,
@@ -61,13 +60,11 @@ export class IncomingStream {
   readonly #refusals: RefusedRecord[] = [];
   /** Traces of sampled writes that the sender has announced ahead of their log records, which have not arrived yet. */
   #tracesAwaitingRecords: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
-  readonly #format: () => number;
   #streamId = 0;
   #refusedStreamId = -1;
   #lastReceivedSenderLsn = 0;
 
-  constructor(store: Store, replies: Replies, target: ReplyTarget, turn: Turn, format: () => number) {
-    this.#format = format;
+  constructor(store: Store, replies: Replies, target: ReplyTarget, turn: Turn) {
     this.#turn = turn;
     this.#store = store;
     this.#replies = replies;
@@ -176,7 +173,7 @@ export class IncomingStream {
     // A record has only the low half of its LSN. The high half follows from the run's last LSN.
     const high = Math.floor(this.#lastReceivedSenderLsn / TWO_32) * TWO_32;
     const lsn = high + lsnLow > this.#lastReceivedSenderLsn ? high + lsnLow - TWO_32 : high + lsnLow;
-    const doubt = isUnsure && capabilitiesOf(this.#format()).writesOnce ? REFUSED_UNSURE : 0;
+    const doubt = isUnsure ? REFUSED_UNSURE : 0;
     this.#refusals.push({ lsn, counter, node, flags: (serial ? REFUSED_SERIAL : 0) | doubt });
   };
 

@@ -16,11 +16,6 @@ export const SPACE_FULL: ReplyError = refusal(
   `the space would exceed ${SPACE_BYTES_MAX / 2 ** 30} GiB of names and values, and nothing was written; delete some of its keys, or spread them over several spaces`,
 );
 
-export const SPACES_NEED_FORMAT: ReplyError = refusal(
-  'not-supported',
-  'spaces need the cluster format 9; finish the upgrade of all nodes first',
-);
-
 export const BAD_SPACE_NAME: ReplyError = refusal(
   'bad-request',
   'this name is reserved; a space is an ordinary key of the main store',

@@ -1,7 +1,6 @@
 import {
   BOUNDED_ADD_REPLY_BYTES,
   COMMANDS_REPLY_FIXED_BYTES,
-  capabilitiesOf,
   encodeResolveReply,
   Flag,
   KEY_HOLDS_LOCK,
@@ -14,7 +13,6 @@ import {
   writeSerialAddReply,
   writeStamp,
 } from '@memdb/protocol';
-import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { COUNTER_OVERFLOW_ERROR, tooManyTimesError, windowPassedError } from '../counters/errors.js';
 import { answerCounterRead } from '../counters/read-reply.js';
 import { REGISTER_TIMES_MAX } from '../model/counter-register.js';
@@ -73,11 +71,7 @@ export interface AcceptorsWithDecidedState {
 
 /** Writes the reply for the decided result of an operation. Hot path. */
 export function writeOperationReply(
-  {
-    replies,
-    longReplies,
-    sets,
-  }: { readonly replies: Replies; readonly longReplies: LongReplies; readonly sets: Pick<ReplicaSets, 'format'> },
+  { replies, longReplies }: { readonly replies: Replies; readonly longReplies: LongReplies },
   target: ReplyTarget,
   operation: SerialOperation,
   round: AcceptorsWithDecidedState,
@@ -92,10 +86,7 @@ export function writeOperationReply(
   else if (kind !== 'applied' && kind !== 'unmet') {
     const ifForgotten = operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR;
     const error = kind === 'forgotten' ? ifForgotten : ERROR_BY_RESULT_KIND[kind];
-    // Below format 9 a plain write may have been seen before it came to a round.
-    const mayBeSeen = kind === 'past-bound' && operation.isRepeated && !capabilitiesOf(sets.format).writesOnce;
-    const isUnknown = operation.followsRemovals || mayBeSeen;
-    replies.error(target, opcode, correlation, isUnknown ? withOutcome(error, 'unknown') : error);
+    replies.error(target, opcode, correlation, operation.followsRemovals ? withOutcome(error, 'unknown') : error);
   } else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
   else if (task === 'query' || task === 'execute') writeCommandsReply(replies, longReplies, target, operation);
   else if (task === 'change') replies.stamp(target, opcode, Flag.serial, correlation, counter, node);

@@ -86,19 +86,15 @@ export class OperationIdRetention {
     return this.#operationsMax;
   }
 
-  /**
-   * Shortens the list of a round of `roundSize` operations, to `most` ids or fewer. `mayWriteSummaries` is a capability of the
-   * cluster. Hot path.
-   */
-  trim({ head, remembered }: ProposalDraft, most: number, roundSize: number, mayWriteSummaries: boolean): void {
+  /** Shortens the list of a round of `roundSize` operations, to `most` ids or fewer. Hot path. */
+  trim({ head, remembered }: ProposalDraft, most: number, roundSize: number): void {
     const old = this.#old.counter;
     const recent = this.#expectsRetries ? old : this.#recent.counter;
     let surplus = 0;
     if (remembered.count > Math.min(most, SERIAL_REMEMBERED_IDS)) {
       const earlier = remembered.countBelow(recent);
-      if (mayWriteSummaries && earlier > SERIAL_REMEMBERED_IDS)
-        remembered.summarize(earlier - SERIAL_REMEMBERED_IDS, earlier);
-      if (mayWriteSummaries && remembered.count > most) remembered.summarize(remembered.count - most, remembered.count);
+      if (earlier > SERIAL_REMEMBERED_IDS) remembered.summarize(earlier - SERIAL_REMEMBERED_IDS, earlier);
+      if (remembered.count > most) remembered.summarize(remembered.count - most, remembered.count);
       surplus = Math.max(0, remembered.countBelow(recent) - SERIAL_REMEMBERED_IDS);
     }
     remembered.dropOldestIds(head, Math.min(most, remembered.count - surplus), old, roundSize);

@@ -1,10 +1,14 @@
-import { byteText, decodeLockLine, encodeCommands, isLineOfKey, isLockEdit, Removal, textBytes } from '@memdb/protocol';
+import { byteText, decodeLockLine, encodeCommands, isLineOfKey, Removal, textBytes } from '@memdb/protocol';
 import { isConditionMet } from '../model/apply-change.js';
 import { Effect } from '../model/change.js';
 import { beginsLikeLine } from '../model/edit-line.js';
+import type { Span } from '../model/span.js';
 import type { Store } from '../storage/store.js';
 import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
+
+const [SCRIPT_OF_LOCKS_BYTES, LAST_BYTE_OF_EDITS] = [1000, ']'.charCodeAt(0)];
+const LINE_OF_SCRIPT = 'line[#line + 1], places[ticket.holder], count, isChanged = ticket';
 
 export interface LockGuardContext {
   readonly store: Pick<Store, 'applications' | 'changedLocks'>;
@@ -15,11 +19,10 @@ export function changesLine({ task, change }: SerialOperation): boolean {
   return task === 'change' && change.effect === Effect.line;
 }
 
-/** Whether it is that, or the script that does the same. Hot path. */
-export function editsLock(operation: SerialOperation): boolean {
-  const { bytes, view, start, length } = operation.change.value;
-  if (operation.task !== 'execute') return changesLine(operation);
-  return !operation.isInSpace && isLockEdit(bytes, view, start, start + length);
+/** Whether these commands end with the script by which clients before release 0.9.0 edit a lock. Hot path. */
+export function isScriptOfLocks({ bytes, start, length }: Span): boolean {
+  if (bytes[start + length - 1] !== LAST_BYTE_OF_EDITS || length < SCRIPT_OF_LOCKS_BYTES) return false;
+  return Buffer.from(bytes.buffer, bytes.byteOffset + start, length).includes(LINE_OF_SCRIPT);
 }
 
 /** Whether an `execute` is a single `GET`, with which the Java client reads a lock. */
@@ -41,7 +44,7 @@ export function refuseWriteToLock(
   const { head, value } = draft;
   const { task, key, change } = operation;
   if (!draft.hasValue || head.hasRoot || head.expiresAtMs !== 0 || task === 'add') return false;
-  if (!beginsLikeLine(value.view, value.start, value.start + value.length) || editsLock(operation)) return false;
+  if (!beginsLikeLine(value.view, value.start, value.start + value.length) || changesLine(operation)) return false;
   if (onlyReads(operation)) return false;
   if (task === 'change' && !isConditionMet(change, head, true, value)) return false;
   if (!isLineOfKey(decodeLockLine(value.subarray()) ?? [], key.subarray())) return false;

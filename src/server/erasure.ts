@@ -1,4 +1,4 @@
-import { capabilitiesOf, type ErasureReport, ErasureStep, readCounter, viewOf, writeCounter } from '@memdb/protocol';
+import { type ErasureReport, ErasureStep, readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { ConflictLog } from '../keys/conflict-log.js';
 import type { Remover } from '../keys/remover.js';
@@ -101,8 +101,8 @@ export class Erasure {
 
   /** All nodes begin at the same time, since each releases keys for the others. Each cluster has a time of its own. */
   #isDue(): boolean {
-    const { compactEveryMs, hashSeed, turn, sets } = this.#options;
-    if (compactEveryMs === 0 || !capabilitiesOf(sets.format).erasure) return false;
+    const { compactEveryMs, hashSeed, turn } = this.#options;
+    if (compactEveryMs === 0) return false;
     const periodOf = (wallMs: number): number => Math.floor(wallMs / compactEveryMs + (hashSeed >>> 0) / 2 ** 32);
     // A time that a wrong clock has noted must not put erasures off.
     this.#lastMs = Math.min(turn.wallMs, this.#lastMs ?? (this.#noted(0) || turn.wallMs));

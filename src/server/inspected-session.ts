@@ -1,4 +1,4 @@
-import { Feature, type ReportedConnection } from '@memdb/protocol';
+import { Feature, FORMAT_OLDEST, type ReportedConnection, type ServerHandshakeResult } from '@memdb/protocol';
 import type { ClientConnection } from '../inspection/client-connection.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
@@ -10,17 +10,19 @@ export class InspectedSession implements ClientConnection {
   readonly clientKey: string;
   readonly command: undefined = undefined;
   readonly inspects: boolean;
+  readonly #format: number | undefined;
   readonly #session: Session;
   readonly #turn: Turn;
 
   constructor(
     session: Session,
-    { keyId, features }: { readonly keyId: string; readonly features: number },
+    { keyId, features, version }: Pick<ServerHandshakeResult, 'keyId' | 'features' | 'version'>,
     turn: Turn,
   ) {
     this.#session = session;
     this.clientKey = keyId;
     this.inspects = (features & Feature.inspects) !== 0;
+    this.#format = version < FORMAT_OLDEST ? undefined : version;
     this.#turn = turn;
   }
 
@@ -37,6 +39,7 @@ export class InspectedSession implements ClientConnection {
       requests,
       lastOperation: operationOf(lastOpcode)?.name ?? '',
       unsentBytes,
+      format: this.#format,
     };
   }
 

@@ -4,17 +4,15 @@ import { all, withClient } from './support/client-stage.js';
 
 const KEYS = Array.from({ length: 100 }, (_, at) => `key:${at}`);
 
-test('deleteMany and deleteRange send their keys in one frame, except to a cluster of format 8', async (t) => {
-  for (const format of [9, 8])
-    await withClient({ nodes: 1, formats: new Map([['n1', format]]) }, async (db, cluster) => {
-      const labels = { operation: 'deleteMany', consistency: 'quorum' };
-      await db.setMany(KEYS.map((key) => [key, 'v']));
-      await db.deleteMany(KEYS.slice(0, 40));
-      t.is(await db.deleteRange({ prefix: 'key:' }), 60);
-      t.deepEqual(await all(db.keys()), []);
-      t.is(cluster.ports('n1').telemetry.metric('operations_total', labels), format === 9 ? 2 : undefined);
-    });
-});
+test('deleteMany and deleteRange send their keys in one frame', (t) =>
+  withClient({ nodes: 1 }, async (db, cluster) => {
+    const labels = { operation: 'deleteMany', consistency: 'quorum' };
+    await db.setMany(KEYS.map((key) => [key, 'v']));
+    await db.deleteMany(KEYS.slice(0, 40));
+    t.is(await db.deleteRange({ prefix: 'key:' }), 60);
+    t.deepEqual(await all(db.keys()), []);
+    t.is(cluster.ports('n1').telemetry.metric('operations_total', labels), 2);
+  }));
 
 test('deleteMany deletes keys of any type, and a lock or a bad key fails alone', (t) =>
   withClient({ nodes: 4 }, async (db) => {

@@ -70,11 +70,11 @@ test('connect fails as unavailable after connectTimeoutMs if no seed answers, na
 
 test('connect fails at once, and sends no call, if the format of the cluster is too old', async (t) => {
   const fake = new FakeWorld();
-  fake.cluster.format = 7;
+  fake.cluster.format = 8;
   const db = fake.create();
   const [ofCall, ofConnect] = await Promise.all([db.set('key', 'value'), db.ready()].map((call) => fake.failure(call)));
   t.deepEqual([ofCall.outcome, ofConnect.code], ['not-applied', 'unsupported-version']);
-  for (const { message } of [ofCall, ofConnect]) t.regex(message, /has format 7, and this client needs format 8/);
+  for (const { message } of [ofCall, ofConnect]) t.regex(message, /has format 8, and this client needs format 9/);
   t.deepEqual(fake.cluster.requests, []);
 });
 

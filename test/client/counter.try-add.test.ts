@@ -31,9 +31,3 @@ test('the late refusal of a first attempt yields to its hedge, which may count',
   });
   t.deepEqual(result, { added: true, remaining: 0n, retryAfterMs: 0 });
 });
-
-test('a node that does not know an operation is named as too old', async (t) => {
-  const message = 'this node does not know operation 0x58; it may be older than the client';
-  const call = tryAdd(([first]) => first.session.sendError(first, 'bad-request', {}, message));
-  await t.throwsAsync(call, { code: 'not-supported', message: /earlier release/ });
-});

@@ -1,22 +1,18 @@
-import { decodeLockLine, type LockEdit, lockEditCommand, lockTag } from '@memdb/protocol';
+import { FORMAT_HIGHEST, textBytes } from '@memdb/protocol';
 import test from 'ava';
-import { SimRandom } from '../harness/simulator/world/sim-random.js';
+import { libraryClient } from '../harness/simulator/actors/connections.js';
+import { TEST_KEYS } from '../harness/support/test-keys.js';
 import { failureOf, pass, withClient } from './support/client-stage.js';
 
-test('a free lock takes two changes and no script, except in a cluster of format 8', async (t) => {
-  for (const [format, expected] of [
-    [9, [2, 0]],
-    [8, [0, 2]],
-  ] as const)
-    await withClient({ nodes: 1, formats: new Map([['n1', format]]) }, async (db, cluster) => {
-      await (await db.lock('a')).release();
-      const counts = ['change', 'execute'].map(
-        (operation) =>
-          cluster.ports('n1').telemetry.metric('operations_total', { operation, consistency: 'serial' }) ?? 0,
-      );
-      t.deepEqual(counts, [...expected]);
-    });
-});
+test('a free lock takes two changes and no script', (t) =>
+  withClient({ nodes: 1 }, async (db, cluster) => {
+    await (await db.lock('a')).release();
+    const counts = ['change', 'execute'].map(
+      (operation) =>
+        cluster.ports('n1').telemetry.metric('operations_total', { operation, consistency: 'serial' }) ?? 0,
+    );
+    t.deepEqual(counts, [2, 0]);
+  }));
 
 test('a call that follows an unawaited release or an aborted wait finds the lock free', (t) =>
   withClient({}, async (db, cluster) => {
@@ -84,23 +80,21 @@ test('waits that end before their joins were sent send nothing', (t) =>
     t.is(db.stats.operations - before, 2 * 64);
   }));
 
-test('the script and the edits of a node make the same lines, also in turns', (t) =>
+test('the lock script of release 0.8.0 gets one error, on a free lock and on a held one', (t) =>
   withClient({ nodes: 1 }, async (db) => {
-    const random = new SimRandom(1);
-    const [scripted, mixed] = [Buffer.from('scripted'), Buffer.from('mixed')];
-    const lineOf = async (key: Uint8Array): Promise<unknown> => {
-      const value = await db.getBytes(key);
-      return value && decodeLockLine(value);
-    };
-    for (let step = 0; step < 200; step++) {
-      const edits = Array.from({ length: random.pick([1, 1, 3]) }, (): LockEdit => {
-        const [holder, nonce] = [random.pick(['a', 'b', 'c']).repeat(21), random.pick(['m', 'n']).repeat(14)];
-        const ticket = { holder, nonce, leaseMs: 600_000, at: 1_800_000_000_000, tag: lockTag(mixed) };
-        return { verb: random.pick(['join', 'take', 'renew', 'leave', 'leave', 'evict'] as const), ticket };
-      });
-      await db.relayCommands(scripted, [lockEditCommand(scripted, edits)], true);
-      if (random.chance(0.3)) await db.relayCommands(mixed, [lockEditCommand(mixed, edits)], true);
-      else await db.admin.editLock(mixed, edits);
-      t.deepEqual(await lineOf(mixed), await lineOf(scripted));
+    const script = `${'--\n'.repeat(400)}line[#line + 1], places[ticket.holder], count, isChanged = ticket, #line + 1`;
+    await db.lock('held');
+    for (const name of ['free', 'held']) {
+      const command = ['eval', script, '1', name, '[{"verb":"join"}]'].map(textBytes);
+      const failure = await failureOf(db.relayCommands(textBytes(name), [command], true));
+      t.regex(failure, /^not-supported not-applied.*upgrade the client library/);
     }
+    t.false(await db.contains('free'));
+  }));
+
+test('a client states the newest format that it knows', (t) =>
+  withClient({ nodes: 1 }, async (_, cluster) => {
+    const ports = cluster.world.createPorts('admin', true);
+    const admin = libraryClient(cluster, ports, { key: TEST_KEYS.admin, role: 'admin' });
+    t.like(await admin.admin.connections(1), [{ format: FORMAT_HIGHEST }]);
   }));

@@ -97,16 +97,6 @@ staged('the right to a space is that to its name', {}, async (t, stage) => {
   for (const failure of await Promise.all(refused.map(failureOf))) t.regex(failure, /^not-permitted/);
 });
 
-staged(
-  'a cluster of an older format refuses spaces, and its deleteRange still spares a lock',
-  { formats: new Map([['n1', 8]]) },
-  async (t, { db }) => {
-    t.regex(await failureOf(db.space('acme').set('k', 'v')), /^not-supported not-applied/);
-    await db.lock('lock');
-    t.is(await db.deleteRange({ prefix: 'l' }), 0);
-  },
-);
-
 test('a tenant that a setMany has created with five keys and 102 bytes takes at most 280 bytes', (t) =>
   withClient({ hasUsualFuel: true }, async (db, cluster) => {
     const liveBytes = (): number => cluster.node('n1').store?.liveBytes ?? Number.NaN;

@@ -252,7 +252,7 @@ for (const [where, opcode, key] of [
   });
 }
 
-test('a request for a space is refused for another value, for a reserved name, and below format 9', async (t) => {
+test('a request for a space is refused for another value, and for a reserved name', async (t) => {
   const stage = new SpaceStage({ nodes: 1 });
   await stage.call('n1', ['SET', 'string', 'v'], ['HSET', 'hash', 'f', 'v']);
   for (const key of ['string', 'hash'])
@@ -261,8 +261,6 @@ test('a request for a space is refused for another value, for a reserved name, a
   for (const key of ['\xffdb\x10', '\xffdb\x01key', '\xffdb\x00functions'])
     t.regex(`${await stage.write(key, 'set a 1')}`, /^bad-request: this name is reserved/);
   t.is((await stage.request(Opcode.spaceExecute, 's', Uint8Array.of(255))).error?.code, 'bad-request');
-  const older = new SpaceStage({ nodes: 1, formats: new Map([['n1', 8]]) });
-  t.regex(`${await older.write('s', 'set a 1')}`, /^not-supported: spaces need the cluster format 9/);
 });
 
 test('an application has all names in its spaces, but no other space, and stays within its limit', async (t) => {

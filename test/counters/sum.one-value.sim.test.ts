@@ -56,12 +56,6 @@ staged('a proposer does not count the entries whose deletion it has missed', THR
   t.is(await db.counter('c').add(1n), 1n);
 });
 
-staged('in format 8 every proposer leaves the entries out', { formats: new Map([['n1', 8]]) }, async (t, { db }) => {
-  const counter = db.counter('c');
-  t.is(await counter.add(7n, { consistency: 'all' }), undefined);
-  t.deepEqual([await counter.add(1n), await counter.get()], [1n, 8n]);
-});
-
 staged(
   'an add needs a majority unless it asks for one, and all replicas if it asks for all',
   THREE,

@@ -20,22 +20,20 @@ function countSingleReads(cluster: SimCluster): { count: number } {
   return singles;
 }
 
-test('a getMany compares values, deletions, absent keys and serial strings together, except in a cluster of format 8', async (t) => {
-  for (const format of [9, 8])
-    await withClient({ formats: new Map(['n1', 'n2', 'n3'].map((name) => [name, format])) }, async (db, cluster) => {
-      await db.setMany(KEYS.slice(0, 30).map((key) => [key, key]));
-      await db.deleteMany(KEYS.slice(20, 25));
-      await db.set(KEYS[25], 'expired', { ttlMs: 50 });
-      for (const key of KEYS.slice(0, 5)) for (const _ of [1, 2]) await db.cas(key, key, key);
-      await pass(cluster, 100);
-      const singles = countSingleReads(cluster);
-      t.deepEqual(
-        (await db.getMany(KEYS)).map(({ value }) => value),
-        KEYS.map((key, at) => (at < 20 || (at > 25 && at < 30) ? key : undefined)),
-      );
-      t.true(format === 9 ? singles.count === 0 : singles.count > 30, `${singles.count}`);
-    });
-});
+test('a getMany compares values, deletions, absent keys and serial strings together', (t) =>
+  withClient({}, async (db, cluster) => {
+    await db.setMany(KEYS.slice(0, 30).map((key) => [key, key]));
+    await db.deleteMany(KEYS.slice(20, 25));
+    await db.set(KEYS[25], 'expired', { ttlMs: 50 });
+    for (const key of KEYS.slice(0, 5)) for (const _ of [1, 2]) await db.cas(key, key, key);
+    await pass(cluster, 100);
+    const singles = countSingleReads(cluster);
+    t.deepEqual(
+      (await db.getMany(KEYS)).map(({ value }) => value),
+      KEYS.map((key, at) => (at < 20 || (at > 25 && at < 30) ? key : undefined)),
+    );
+    t.is(singles.count, 0);
+  }));
 
 test('a getMany does not return a version that has replaced the compared one, and that only its node holds', (t) =>
   withClient({}, async (db, cluster) => {

@@ -17,7 +17,7 @@ test('a replicated batch with a bad checksum closes its connection, and does not
   const world = new StorageWorld(1);
   const sink = new ReplySink();
   const { timers, clock } = world.world.createPorts('receiver');
-  const stream = new IncomingStream(world.store, testReplies(), sink, new Turn(timers, clock), () => 9);
+  const stream = new IncomingStream(world.store, testReplies(), sink, new Turn(timers, clock));
   const bytes = new Uint8Array(FRAME_HEADER_BYTES + STREAM_RUN_HEADER_BYTES + RECORD_HEADER_BYTES + 4);
   const view = new DataView(bytes.buffer);
   view.setUint8(5, Opcode.streamRun);

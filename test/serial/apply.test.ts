@@ -4,7 +4,6 @@ import test from 'ava';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
-import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
 import { RecordKind } from '../../src/model/record.js';
 import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
@@ -17,7 +16,6 @@ const STAMPER = {
   machine: { holdsBack: () => false },
   self: 1,
   store: {},
-  sets: { format: FORMAT_HIGHEST },
   lamport: { next: () => 100 } as unknown as LamportClock,
 } as unknown as ApplyContext;
 
@@ -79,7 +77,7 @@ test('a non-Paxos write that a Paxos round built on is not reapplied on retry, e
 });
 
 /** A key that has dropped the ids up to 70, and a function that gives it the attempts of one client. */
-function busyKey(format = FORMAT_HIGHEST) {
+function busyKey() {
   const draft = opening();
   draft.makeFirm();
   draft.head.forgottenRetries = 70;
@@ -88,7 +86,7 @@ function busyKey(format = FORMAT_HIGHEST) {
     const operation = Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id);
     operation.terms.follows = follows;
     if (isRepeat) operation.onTriedElsewhere();
-    applyOperation(draft, operation, { ...STAMPER, sets: { format } });
+    applyOperation(draft, operation, STAMPER);
     if (operation.result.kind !== 'applied') draft.failedIds.onDecided(operation);
     return operation.result.kind;
   };
@@ -96,11 +94,11 @@ function busyKey(format = FORMAT_HIGHEST) {
 }
 
 test('the first attempt of a write is refused once its follower has passed its forgotten repeat', (t) => {
-  for (const { attempt } of [busyKey(8), busyKey()])
-    t.deepEqual(
-      [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
-      ['forgotten', 'applied', 'forgotten'],
-    );
+  const { attempt } = busyKey();
+  t.deepEqual(
+    [attempt(60, 0, true), attempt(80, 60, true), attempt(60, 0, false)],
+    ['forgotten', 'applied', 'forgotten'],
+  );
 });
 
 test('a late write is refused once the first attempt of its follower has passed it', (t) => {

@@ -3,11 +3,9 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { expiryOfSerialAdd, TIMES_PER_LIFETIME_MAX } from '../../src/counters/lifetime.js';
 import { RegisterParts } from '../../src/model/register-parts.js';
-import { Span } from '../../src/model/span.js';
 import { Applications } from '../../src/provisioning/applications.js';
-import { addToRegister, deleteFromRegister, PlainSums } from '../../src/serial/counter-add.js';
+import { addToRegister, PlainSums } from '../../src/serial/counter-add.js';
 import { SerialOperation } from '../../src/serial/operation.js';
-import type { CounterEntries } from '../../src/storage/index/counter-entries.js';
 import { BackupStage } from '../backup/backup-stage.js';
 import { all, staged } from '../client/support/staged.js';
 import { addPlainly } from '../counters/plain-add.js';
@@ -91,24 +89,6 @@ for (const consistency of ['one', 'quorum'] as const)
       t.false((await limiter.tryAdd(1n, FIVE)).added);
     },
   );
-
-test('in format 8 a proposer that has missed the removals of a deletion frees nothing for their entries', (t) => {
-  const collectEntries: CounterEntries['collectEntries'] = (_hash, _view, _start, _length, into) => {
-    into.push(1, 10, 40, 0, 0, 0, 998);
-    into.push(2, 60, 61, 0, 0, 0, 1);
-  };
-  const freedOf = (register: RegisterParts) => {
-    const plain = Object.assign(new PlainSums(), { isCounted: false });
-    plain.loadHeld({ collectEntries } as CounterEntries, { hash: 0, key: new Span() }, register, 1000);
-    return plain.sum;
-  };
-  const operation = new SerialOperation();
-  operation.setAdd(1n, { ttlMs: 0, expiresAtMs: 0 }, 5n);
-  const counter = sums();
-  deleteFromRegister(counter, 50);
-  addToRegister(counter, operation, { wallMs: 1000, beginMs: 1000 });
-  t.deepEqual([freedOf(sums().parts), freedOf(counter.parts)], [-999n, -1n]);
-});
 
 staged('a limiter admits all calls within its limit, and exactly its maximum of a burst', THREE, async (t, stage) => {
   const steady = stage.db.counter('steady', { ttlMs: 1000 });

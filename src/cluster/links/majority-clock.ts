@@ -3,7 +3,7 @@ import type { Clock } from '../../ports/clock.js';
 
 /** The last reading of a member's clock. */
 export interface ReportedClock {
-  /** The member's wall-clock time in Unix milliseconds; 0 if it runs an older release that does not report it. */
+  /** The member's wall-clock time in Unix milliseconds. */
   readonly wallMs: number;
   /** Local monotonic time at which the reading was requested. The member read its clock between this and `heardMs`. */
   readonly requestedMs: number;
@@ -100,8 +100,7 @@ export class MajorityClock {
   }
 
   /** Recomputes the corrections of the local clock from the connected members' clock readings. `nowMs` is monotonic. */
-  update(clocks: readonly ReportedClock[], nowMs: number): void {
-    const readings = clocks.filter(({ wallMs }) => wallMs !== 0);
+  update(readings: readonly ReportedClock[], nowMs: number): void {
     const lastMs = this.#updatedAtMs;
     if (lastMs !== undefined || readings.length !== 0) this.#updatedAtMs = nowMs;
     if (lastMs !== undefined && !readings.some(({ isRecent }) => isRecent)) {

@@ -271,17 +271,15 @@ export class PeerLink implements ConnectionHandler {
     return ping;
   }
 
-  /**
-   * Handles the reply to a ping, received at monotonic time `heardMs`, and stores the peer's wall-clock time from it (0
-   * if the peer's release does not report it).
-   */
+  /** Handles the reply to a ping, received at monotonic time `heardMs`, and stores the peer's wall-clock time from it. */
   onPingReply(ping: number, view: DataView, start: number, end: number, heardMs: number): void {
     this.lastAnsweredPing = Math.max(this.lastAnsweredPing, ping);
     const asked = this.#pendingClockReadingPing;
     if (asked?.ping !== ping) return;
     this.#pendingClockReadingPing = undefined;
     this.roundTrip.addSample(heardMs - asked.atMs);
-    const wallMs = end - start >= PING_BYTES ? readCounter(view, start) : 0;
+    if (end - start < PING_BYTES) return;
+    const wallMs = readCounter(view, start);
     const lagMs = end - start === 2 * PING_BYTES ? readCounter(view, start + PING_BYTES) : 0;
     if (lagMs !== UNKNOWN_LAG_MS) [this.lagMs, this.inStepAtMs] = [lagMs, asked.atMs - lagMs];
     this.clock = { wallMs, requestedMs: asked.atMs, heardMs, isRecent: true };

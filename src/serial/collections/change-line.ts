@@ -6,10 +6,11 @@ import type { SerialOperation } from '../operation.js';
 import type { ResultKind } from '../result.js';
 import type { Progress } from '../state-machine.js';
 import type { ProposalCommandRunner } from './commands.js';
-import { LOCK_WRITER } from './growth-limits.js';
 
 /** For parsing a line and writing it anew. So the edits of a long line share turns with other work, as commands do. */
 const FUEL_PER_BYTE = 2;
+/** A full node grants a lock as it lets a queue drain, since the holder may be about to free room. */
+const LOCK_WRITER = { isDraining: true } as const;
 
 type Limits = Pick<ProposalCommandRunner, 'growth' | 'pages' | 'isTurnOver'>;
 

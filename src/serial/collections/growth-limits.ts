@@ -6,7 +6,7 @@ import { isBeyond, liveBytesOf } from '../../model/eviction-policy.js';
 import { RECORD_HEADER_BYTES } from '../../model/record.js';
 import type { ReplyError } from '../../requests/replies.js';
 import type { Store } from '../../storage/store.js';
-import { editsLock } from '../lock-guard.js';
+import { changesLine } from '../lock-guard.js';
 import type { SerialOperation } from '../operation.js';
 import type { EvictionBudgets } from './eviction-budgets.js';
 
@@ -17,9 +17,6 @@ const LOCK_GROWTH_BYTES_MAX: number = 64 * 1024;
 const THREAD_BYTES_PER_LIVE_BYTE = 8;
 /** By how much transactions that drain may exceed the limit of a database, and that of the node. */
 const [EXCESS_SHARE, EXCESS_BYTES_MIN, NODE_EXCESS_BYTES] = [1 / 64, 64 * 1024, 1024 * 1024];
-
-/** A full node grants a lock as it lets a queue drain, since the holder may be about to free room. */
-export const LOCK_WRITER = { isDraining: true } as const;
 
 type Size = Parameters<typeof isBeyond>[1];
 
@@ -111,7 +108,7 @@ export class GrowthLimits {
     const { view, start, length } = key;
     if (bytes <= 0 || databaseAt(view, start, length) !== 0) return true;
     if (this.#applications.mayGrow(key)) return true;
-    if (bytes > LOCK_GROWTH_BYTES_MAX || !editsLock(operation)) return false;
+    if (bytes > LOCK_GROWTH_BYTES_MAX || !changesLine(operation)) return false;
     return this.#store.holdsLock(hash, view, start, length) || this.#applications.grantsLock(key, hash, bytes);
   }
 

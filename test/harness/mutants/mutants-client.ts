@@ -148,7 +148,6 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/model/edit-line.js',
     find: '&& known?.nonce === ticket.nonce',
     replace: '',
-    also: [{ file: 'protocol/dist/lock-line.js', find: 'and line[at].nonce == ticket.nonce', replace: '' }],
   },
   {
     name: 'lock-node-without-margin',

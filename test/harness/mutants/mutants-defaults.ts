@@ -103,7 +103,7 @@ export const DEFAULT_MUTANTS: readonly Mutant[] = [
     why: 'In databases 0 to 15, two DELs of a key both answer 1.',
     test: 'test/redis/key-plans.sim.test.ts',
     file: 'dist/src/redis/dispatch/key-plans.js',
-    find: '!capabilitiesOf(context.format).plainValues',
+    find: 'isLookup || !exists',
     replace: 'true',
   },
   {

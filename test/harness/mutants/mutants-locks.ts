@@ -18,7 +18,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     why: 'Every Redis command passes for an edit of the line.',
     workload: 'locks',
     file: GUARD,
-    find: '|| editsLock(operation))',
+    find: '|| changesLine(operation))',
     replace: "|| task === 'execute')",
   },
   {

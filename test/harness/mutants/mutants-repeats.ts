@@ -153,7 +153,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     why: 'A key drops the oldest ids of any client when a burst fills its list.',
     test: 'test/serial/id-retention.sim.test.ts',
     file: 'dist/src/serial/id-retention.js',
-    find: 'mayWriteSummaries && remembered.count > most',
+    find: 'remembered.count > most',
     replace: 'false',
   },
   {

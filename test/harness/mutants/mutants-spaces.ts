@@ -91,12 +91,4 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     find: 'change.effect === Effect.remove && owner !== undefined && owner.application.removal !== Removal.none',
     replace: 'change.effect === Effect.remove',
   },
-  {
-    name: 'space-below-its-format',
-    why: 'A node creates a space while another may be of a release that cannot open it.',
-    workload: 'atomic-format8',
-    file: 'dist/src/server/space-requests.js',
-    find: '!capabilitiesOf(format).spaces && request.epoch <= epoch',
-    replace: 'false',
-  },
 ];

@@ -107,14 +107,6 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     replace: '[].toSorted(',
   },
   {
-    name: 'first-attempt-passes-follower',
-    why: 'A late first attempt is applied behind its follower, since the key has answered its repeat as forgotten.',
-    test: 'test/serial/apply.test.ts',
-    file: 'dist/src/serial/apply.js',
-    find: 'head.forgotten = follows;',
-    replace: ';',
-  },
-  {
     name: 'late-write-passes-follower',
     why: 'A key takes a write whose predecessor it may have forgotten, and afterwards that predecessor.',
     test: 'test/serial/apply.test.ts',

@@ -41,7 +41,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'start-counted-before-the-lock',
     why: 'A second process on a data directory changes it before it is refused.',
-    workload: 'upgrades-upgrade8',
+    workload: 'upgrades-upgrade9',
     file: 'dist/src/node/recovery.js',
     find: 'disk?.lock()',
     replace: '(loadIdentityForRun(disk, random), disk?.lock())',

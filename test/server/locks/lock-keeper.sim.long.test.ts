@@ -1,5 +1,5 @@
 import type { Client } from '@memdb/client';
-import { decodeLockLine, type LockEdit, lockEditCommand, lockTag, textBytes } from '@memdb/protocol';
+import { decodeLockLine, lockTag, textBytes } from '@memdb/protocol';
 import test from 'ava';
 import { all, clientOn, pass, proposerOf, withClient } from '../../client/support/client-stage.js';
 import { withUntaggedTickets } from '../../harness/simulator/actors/client/untagged-tickets.js';
@@ -127,9 +127,9 @@ test('a restored ticket of release 0.5.0 stays until its key is used as a lock, 
     t.truthy(await db.tryLock('tried', { timeoutMs: 200 }));
   }));
 
-test('nodes recognize a line in every order of fields that its script writes, also a full one', (t) =>
+test('nodes recognize a line in every order of fields that release 0.8.0 has stored, also a full one', (t) =>
   withClient({ ...PROMPT, valueBytesMax: 4096 }, async (db, cluster) => {
-    // Four bits choose the fields of two tickets, and the others how many of the edits are made.
+    // Four bits choose the fields of two tickets, and the others the second field of the line.
     const fill = async (form: number): Promise<void> => {
       const key = textBytes(`form${form}`);
       const [first, second] = [form, form >> 2].map((bits, at) => ({
@@ -140,20 +140,13 @@ test('nodes recognize a line in every order of fields that its script writes, al
         tag: bits & 2 ? lockTag(key) : undefined,
         at: 1_800_000_000_000,
       }));
-      const edits: LockEdit[] = [
-        { verb: 'join', ticket: first },
-        { verb: 'join', ticket: second },
-        { verb: 'leave', ticket: second },
-        { verb: 'join', ticket: second },
-        { verb: 'renew', ticket: first },
-        { verb: 'leave', ticket: first },
-      ];
-      for (const edit of edits.slice(0, 1 + (form >> 4)))
-        await db.relayCommands(key, [lockEditCommand(key, [edit])], true);
+      const line = { ...first, waiters: [second] };
+      const field = (['nonce', 'leaseMs', 'waiters'] as const)[form >> 4];
+      await db.cas(key, undefined, JSON.stringify({ ...{ at: 0, [field]: 0 }, ...line }));
     };
     for (let count = 0; count < 9; count++) await queue(cluster, `p${count}`, 4);
     t.true(`${await db.get('a')}`.length > 3500);
-    await Promise.all(Array.from({ length: 6 * 16 }, (_, form) => fill(form)));
+    await Promise.all(Array.from({ length: 3 * 16 }, (_, form) => fill(form)));
     // After a restart only the last version of each line can tell.
     for (let count = 0; count < 9; count++) cluster.world.crash(`p${count}`);
     for (const node of cluster.names) cluster.crash(node);

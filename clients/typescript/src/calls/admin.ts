@@ -161,7 +161,7 @@ export class Admin {
     return this.#send(nodeRequest(node, Opcode.compact, Uint8Array.of(step), readJson<ErasureReport>), options);
   }
 
-  /** Like `keysPage`, with the values that the node has at hand, as an export reads them. It needs no admin key, and format 9. */
+  /** Like `keysPage`, with the values that the node has at hand, as an export reads them. It needs no admin key. */
   async valuePage(place?: ScanPlace, { prefix, ...options }: KeysOptions = {}): Promise<ValuePage> {
     const keyPrefix = this.#calls.prefix;
     const stored = keyPrefix.ofListing(prefixOf({ prefix }));

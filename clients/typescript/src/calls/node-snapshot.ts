@@ -74,7 +74,6 @@ export class NodeSnapshot {
 
   /**
    * Tells the node that a backup with this snapshot is complete. The node shows that time in its status and metrics.
-   * Only a node of 0.8.0 or later may be told that the backup `isEncrypted`.
    */
   async reportBackup(isEncrypted = false): Promise<void> {
     await this.#send(nodeRequest(this.number, Opcode.backupDone, Uint8Array.from(isEncrypted ? [1] : []), readNothing));

@@ -135,7 +135,7 @@ export class PartitionedDatabase implements Database {
     const deleteKeys = async (keys: Uint8Array[], given: WriteOptions) => {
       // A stored key may be the prefix alone, which no call can name.
       const named = keys.filter(({ length }) => length !== 0);
-      const mayHaveSpaces = this.number === 0 && this.#calls.can.spaces;
+      const mayHaveSpaces = this.number === 0;
       const { consistency: _, ...ofDrop } = given;
       const drop = (key: Key) =>
         this.#client

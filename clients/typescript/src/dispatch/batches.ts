@@ -70,7 +70,6 @@ export class Batches {
   splitAndSend(operation: Operation, { batch, indexes }: BatchPart, routes: Routes): void {
     const operations = this.#operations;
     const groups = new Map<Link, FrameKeys>();
-    const hasFrames = batch.kind !== 'delete' || routes.can.wholeBatches;
     for (const index of indexes) {
       const key = batch.keys[index] as Key;
       const length = this.#scratch.load(key);
@@ -84,7 +83,7 @@ export class Batches {
       const bytes = ITEM_FIXED_BYTES + length + (batch.kind === 'set' ? byteLength(batch.values[index] as Value) : 0);
       const isUsual =
         !place.isInDoubt && !place.isSealed && place.passed === 'no' && place.queue?.lastInDoubt === undefined;
-      const chosen = hasFrames && isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
+      const chosen = isUsual && bytes <= BODY_BYTES_MAX ? routes.pick(hash, operation.skip) : undefined;
       const link = chosen && operations.order.admit(place, chosen);
       if (link === undefined) {
         // The frames so far go first, since they may have an earlier call on this key.

@@ -3,14 +3,11 @@ import {
   decodeLockLine,
   encodeLineEdits,
   LINE_CHANGE_HEAD,
-  lockEditCommand,
   type MemDbError,
   Opcode,
 } from '@memdb/protocol';
 import type { Calls } from '../calls/calls.js';
-import { executeOperation, readStepReply } from '../calls/commands.js';
 import { serialKeyOperation } from '../calls/serial-operation.js';
-import { checkedReply, optional, readBytes } from '../collections/replies.js';
 import type { OperationOptions } from '../options.js';
 import { Form, LANE, type LaneOption } from '../request/operation.js';
 import type { Version } from '../request/quorum-result.js';
@@ -38,10 +35,7 @@ export function editLine(
 ): Promise<LineVersion> {
   // Spreading beside a symbol is slow.
   const options: Options = Object.assign({ [LANE]: 'locks' } as const, limits);
-  let reply: Promise<Reply>;
-  if (edits.length === 0) reply = read(calls, key, options).then(decode);
-  else if (calls.can.lineEdits) reply = change(calls, key, edits, options);
-  else reply = runScript(calls, key, edits, options).then(decode);
+  const reply = edits.length === 0 ? read(calls, key, options).then(decode) : change(calls, key, edits, options);
   return reply.then(
     (version) => (version.tickets === undefined ? Promise.reject(noLockError(key)) : (version as LineVersion)),
     (error: MemDbError) => Promise.reject(error.code === 'wrong-type' ? noLockError(key) : error),
@@ -70,15 +64,4 @@ function change(calls: Calls, key: Uint8Array, edits: readonly Edit[], options: 
     if (isOwn) return { applied, tickets: [(edits[0] as Edit).ticket], counter };
     return { applied, tickets: hasValue ? decodeLockLine(bytes.subarray(body.at, end)) : [], counter };
   });
-}
-
-async function runScript(
-  calls: Calls,
-  key: Uint8Array,
-  edits: readonly Edit[],
-  options: Options,
-): Promise<Pick<Version, 'bytes' | 'stamp'>> {
-  const operation = executeOperation(key, [lockEditCommand(key, edits)]);
-  const { replies, stamp } = await calls.serial(operation, options, readStepReply);
-  return { bytes: optional(readBytes)(checkedReply(replies[0])), stamp };
 }

@@ -129,12 +129,6 @@ export function nodeUnreachableError(
   return new MemDbError('unavailable', message, { node, cause });
 }
 
-/** The error for an operation that the node's release is too old to support. */
-export function olderNodeError(node: number | string, refusal: MemDbError): MemDbError {
-  const message = `Node ${node} is of an earlier release, which does not know this operation: upgrade all nodes first.`;
-  return new MemDbError('not-supported', message, { node, cause: refusal });
-}
-
 /** The error of a failed dial. A TLS failure becomes `tls-failed`, which is not retryable. */
 export function dialFailedError(address: Address, cause: Error | undefined): MemDbError {
   return tlsFailure(formatSeed(address), cause) ?? connectionLostError(address, cause);

@@ -1,4 +1,4 @@
-import { capabilitiesOf, type ErasureReport, ErasureStep, formatOf, MemDbError } from '@memdb/protocol';
+import { type ErasureReport, ErasureStep, MemDbError } from '@memdb/protocol';
 import type { Client } from '../client.js';
 
 /** What a node says of its erasure. One that does not answer is `away`. */
@@ -45,8 +45,6 @@ export function askForErasure(
 /** Has all nodes begin to erase what is deleted, overwritten or expired by now. Left alone, they finish within hours. */
 export async function beginCompaction(options: Asking): Promise<NodeErasure[]> {
   const topology = await options.client.admin.topology(undefined, { timeoutMs: options.timeoutMs });
-  if (!capabilitiesOf(formatOf(topology)).erasure)
-    throw new MemDbError('not-supported', 'It needs release 0.9.0 on all nodes, and cluster format 9.');
   const numbers = topology.nodes.map(({ number }) => number);
   return askForErasure(options, numbers, ErasureStep.release);
 }

@@ -1,7 +1,6 @@
 import { Buffer } from 'node:buffer';
 import {
   byteText,
-  capabilitiesOf,
   databaseAt,
   databaseKeyPrefix,
   isAtomicDatabase,
@@ -77,7 +76,7 @@ export async function deleteKeys(
       () => true,
       (error: MemDbError) => (error.code === 'wrong-type' ? false : Promise.reject(error)),
     );
-  const mayHaveSpaces = holder.database === 0 && capabilitiesOf(client.topology?.format ?? 0).spaces;
+  const mayHaveSpaces = holder.database === 0;
   const { consistency: _, ...ofDrop }: WriteOptions = options ?? {};
   let locks = 0;
   if (!isAtomic(holder))

@@ -1,5 +1,5 @@
 import type { Client, MemDbError } from '@memdb/client';
-import { CounterEntryList, capabilitiesOf, counterHash, formatOf, partitionOfHash } from '@memdb/protocol';
+import { CounterEntryList, counterHash, partitionOfHash } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { checkCounterScan } from '../checks/check-scans.js';
@@ -87,8 +87,6 @@ export class CounterLoad {
   readonly #adder: SerialAdder;
   #client: Client | undefined;
   #moment = 0;
-  /** Whether the cluster had the capability `oneCounterSum` before the first request. */
-  #beganWithOneSum = false;
 
   constructor(
     world: SimWorld,
@@ -125,9 +123,6 @@ export class CounterLoad {
   run(untilMs: number): void {
     if (this.#ledgers.length === 0) return;
     const options = { key: this.#options.tenancy.key, timeoutMs: TIMEOUT_MS, connectTimeoutMs: 60_000 };
-    const { topology } = this.#cluster;
-    if (this.#client === undefined && topology !== undefined)
-      this.#beganWithOneSum = capabilitiesOf(formatOf(topology)).oneCounterSum;
     this.#client ??= libraryClient(this.#cluster, this.#world.createPorts('counters.client', true), options);
     this.#world.repeat(this.#random, this.#options.intervalMs, untilMs, () => this.#act());
   }
@@ -141,7 +136,7 @@ export class CounterLoad {
     const adds = random.chance(0.6);
     const connection = byLibrary ? undefined : this.#anyConnection();
     const [first] = ledger.adds;
-    if (isExact && first === undefined && ledger.rises && this.#beganWithOneSum) {
+    if (isExact && first === undefined && ledger.rises) {
       if (connection !== undefined) this.#add(ledger, connection, false);
     } else if (isExact && first?.level === LEVEL.quorum && first.answered === Number.POSITIVE_INFINITY) return;
     else if (adds && (isExact || random.chance(0.2))) this.#addSerially(ledger, byLibrary);
@@ -193,7 +188,7 @@ export class CounterLoad {
       this.#journal.note(name, () => `serial add ${add.begun} of ${amount} to counter ${name}: ${ended}`);
     };
     const topology = this.#client?.topology;
-    const consistency = this.#beganWithOneSum && topology !== undefined && this.#random.chance(0.1) ? 'all' : undefined;
+    const consistency = topology !== undefined && this.#random.chance(0.1) ? 'all' : undefined;
     if (byLibrary && this.#client !== undefined) this.#adder.byLibrary(this.#client, name, amount, consistency, onEnd);
     else if (!this.#adder.byAttempts(name, amount, onEnd)) add.outcome = 'not-applied';
   }

@@ -1,4 +1,4 @@
-import { CollectionType, capabilitiesOf, formatOf } from '@memdb/protocol';
+import { CollectionType } from '@memdb/protocol';
 import { type Collection, decodeRoot } from '../../../../src/collections/collection.js';
 import { PageReader } from '../../../../src/collections/page-reader.js';
 import { sortableNumber } from '../../../../src/collections/sortable-number.js';
@@ -14,10 +14,6 @@ import { hashedKey } from './hashed-key.js';
 /** What nodes must hold of spaces (docs/design/spaces.md#invariants). */
 
 type Broken = Pick<BrokenPromises, 'add'>;
-
-export function hasSpaces({ topology }: SimCluster): boolean {
-  return topology !== undefined && capabilitiesOf(formatOf(topology)).spaces;
-}
 
 function storesOf(cluster: SimCluster): [name: string, store: Store][] {
   return cluster.members.flatMap((name) => {
@@ -47,7 +43,6 @@ export function checkSpaces(cluster: SimCluster, broken: Broken): Set<string> {
     const open = cluster.node(name).replication?.serial.coordinator.options.commands.collections.journals ?? [];
     if (open.some((journal) => journal.keys instanceof Space)) broken.add(`${name} keeps a space open at rest`);
   }
-  if (keys.size !== 0 && !hasSpaces(cluster)) broken.add('there is a space below format 9', [...keys][0]);
   return keys;
 }
 

@@ -1,4 +1,3 @@
-import { capabilitiesOf } from '@memdb/protocol';
 import { FORMAT_HIGHEST } from '../../../../src/model/cluster-format.js';
 import { isEventKey } from '../actors/client/recipes.js';
 import { isTenantKey } from '../actors/client/tenants.js';
@@ -201,7 +200,7 @@ export class Judge {
     checkSerial(this.#stage.load.serial, cluster, clocks, broken);
     if (this.#stage.forgets) return;
     checkRegular(history, { soonMs: clocks.soonMs, evicts }, broken);
-    if (capabilitiesOf(this.#stage.formats.first).writesOnce) checkOnce(history, evicts, broken);
+    checkOnce(history, evicts, broken);
     checkExpiry(history, clocks, broken);
     checkScans(history, isSerial, evicts, broken);
     const lasting = this.#stage.lasting && this.#stage.mover?.hasRemovedDead !== true;

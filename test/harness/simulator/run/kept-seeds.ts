@@ -52,7 +52,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // The limits of the applications were never lifted, since no node ran at the end of the load.
   'large-rounds-inside': [1277118747],
   // A value expired while its read was being relayed, and its application deleted it at once.
-  'epochs-processes-zones-format8-inside': [1450120798],
+  'epochs-processes-zones-format9-inside': [1450120798],
   // A returning node fetched pages beyond its limit between two ticks.
   'full-memory': [1211067053],
   // A node refused the repeat of a serial write, and took the repeat of the next one, which then changed nothing.

@@ -107,5 +107,5 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   copysets: ['copysets_split', 'copysets_merged', 'rebalances', 'further_steps', 'whole_rows_moved'],
   processes: ['transfer_partitions_total', 'transfer_partitions_dropped_total'],
   zones: ['cross_zone_bytes_total from=a to=b'],
-  upgrade8: ['upgraded_amid_load'],
+  upgrade9: ['upgraded_amid_load'],
 };

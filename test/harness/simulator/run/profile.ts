@@ -44,8 +44,6 @@ export interface Profile extends ClientMix {
   /** Number of counters, and the mean time between two requests to them. */
   readonly counters: number;
   readonly counterMs: number;
-  /** The lowest cluster format in which the clients can do their work; undefined: any. */
-  readonly formatMin?: number;
   /** For a load that has applications or limits of databases of its own. */
   readonly staysOutside?: boolean;
   /** For a load that is about one kind of membership; undefined: it is drawn. */

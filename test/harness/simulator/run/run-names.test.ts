@@ -9,11 +9,11 @@ test('the name of a simulated run chooses its load, its topology and its formats
   t.deepEqual(askedBy(undefined), drawn);
   t.deepEqual(askedBy('process-moves'), { ...drawn, load: 'process-moves' });
   t.deepEqual(askedBy('zones'), { ...drawn, topology: { membership: 'fixed', hasZones: true } });
-  t.deepEqual(askedBy('redis-format8'), { ...drawn, load: 'redis', formats: { first: 8, upgrades: false } });
-  t.deepEqual(askedBy('redis-cuts-shrinking-zones-upgrade8'), {
+  t.deepEqual(askedBy('redis-format9'), { ...drawn, load: 'redis', formats: { first: 9, upgrades: false } });
+  t.deepEqual(askedBy('redis-cuts-shrinking-zones-upgrade9'), {
     load: 'redis-cuts',
     topology: { membership: 'shrinking', hasZones: true },
-    formats: { first: 8, upgrades: true },
+    formats: { first: 9, upgrades: true },
   });
   t.deepEqual(askedBy('process-moves-inside'), { ...drawn, load: 'process-moves', isInside: true });
   for (const name of ['reddis', 'redis-format7', 'redis-zones-moves', 'redis-upgrade9', 'toString'])

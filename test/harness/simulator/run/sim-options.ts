@@ -12,7 +12,7 @@ export const USAGE: string = `npm run sim -- [options]
   --seeds K        run K seeds; default 200, fresh ones unless --seed says where to begin
   --minutes M      virtual minutes of load in each run; default 0.1
   --workload NAME  ${WORKLOADS.join(', ')}; default: drawn from the seed
-                   A load draws its topology and its formats, unless suffixes name them, as in redis-moves-upgrade8:
+                   A load draws its topology and its formats, unless suffixes name them, as in redis-moves-upgrade9:
                    -${MEMBERSHIPS.join(', -')}; -zones; -formatN stays in format N, -upgradeN begins in it;
                    -inside runs it in applications, -outside on the bare cluster
   --encryption E   on or off: whether nodes encrypt, and change keys; default: in a quarter of the seeds above 1000

@@ -15,7 +15,7 @@ for (const workload of [
   'old-logs',
   'slow-pages',
   'atomic-reads-outside',
-  'shared-connections-format8',
+  'shared-connections-format9',
   'batons',
   'contest',
   'pipelines',

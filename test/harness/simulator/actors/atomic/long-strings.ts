@@ -80,7 +80,7 @@ export class LongStrings extends Incidents {
     const { words, reply, after } = this.#draw(key, texts[0], count);
     const answer = await this.askAny(words, database);
     if (answer === 'unknown') texts.push(after);
-    if (typeof answer === 'string' || `${answer.value}`.includes('cluster format')) return;
+    if (typeof answer === 'string') return;
     if (answer.value !== reply) this.context.broken.add(`${words.join(' ')} got ${answer.value}, not ${reply}`, key);
     texts[0] = after;
     this.#patches++;

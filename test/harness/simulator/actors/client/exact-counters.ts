@@ -1,5 +1,4 @@
 import type { Client } from '@memdb/client';
-import { capabilitiesOf, formatOf } from '@memdb/protocol';
 import { checkLines } from '../../../history/check-lines.js';
 import { HistoryCounters } from '../../../history/history-counters.js';
 import type { HistoryLine } from '../../../history/history-line.js';
@@ -29,7 +28,6 @@ export class ExactCounters {
     const { cluster, world, journal } = this.#context;
     const { topology } = cluster;
     if (this.#running === RUNNING_MAX || topology === undefined) return;
-    if (!capabilitiesOf(formatOf(topology)).oneCounterSum) return;
     this.#running++;
     const line = await this.#counters.run(client, 0, () => world.nowMs);
     this.#running--;

@@ -1,7 +1,7 @@
 import { MemDbError, type Space, type Transaction } from '@memdb/client';
 import { keyHash, textBytes, viewOf } from '@memdb/protocol';
 import type { BrokenPromises } from '../../checks/broken-promise.js';
-import { checkSpaces, hasSpaces, nodesWithRecordOf, SeenVersions } from '../../checks/check-spaces.js';
+import { checkSpaces, nodesWithRecordOf, SeenVersions } from '../../checks/check-spaces.js';
 import { checkLinearizable, type Operation } from '../../checks/linearizability.js';
 import { type RegisterInput, type RegisterOutput, registerModel } from '../../checks/register-model.js';
 import type { SimCluster } from '../../world/sim-cluster.js';
@@ -187,7 +187,6 @@ export class SpaceBooks {
     book.isCreated = true;
     this.activity.space_transactions++;
     if (result.sum !== count) this.#context.broken.add(`an add has the sum ${result.sum}, not ${count}`, book.name);
-    if (!hasSpaces(this.#context.cluster)) this.#context.broken.add('a space was written below format 9', book.name);
   }
 
   async #record(caller: Caller, book: Book, read: (space: Space) => Promise<State | undefined>): Promise<boolean> {
@@ -292,10 +291,8 @@ export class SpaceBooks {
   /** Call when no call is under way, and a majority serves each key. */
   async judge(caller: Caller): Promise<void> {
     const { cluster, broken, options } = this.#context;
-    if (hasSpaces(cluster)) {
-      await Promise.all(this.#books.map((book) => this.#judgeBook(caller, book)));
-      await this.#readAbsent(caller);
-    }
+    await Promise.all(this.#books.map((book) => this.#judgeBook(caller, book)));
+    await this.#readAbsent(caller);
     // A clock that was ahead has given late expiries.
     const brief = options.movesClocks ? [] : this.#brief;
     const lingering = (): string | undefined => {

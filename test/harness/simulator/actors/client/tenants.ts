@@ -2,7 +2,6 @@ import type { Client } from '@memdb/client';
 import type { Node } from '../../../../../src/node/node.js';
 import { findApplication } from '../../../../../src/provisioning/application-registry.js';
 import { Applications, type WithUrls } from '../../../../../src/provisioning/applications.js';
-import { hasSpaces } from '../../checks/check-spaces.js';
 import type { WorkloadContext } from '../../run/workload.js';
 import type { SimPorts } from '../../world/sim-world.js';
 import { Incidents } from '../collections/incidents.js';
@@ -92,7 +91,7 @@ export class Tenants extends Incidents {
   async #numbersIn(db: Client): Promise<number[]> {
     const found: number[] = [];
     const options = { timeoutMs: 20_000 };
-    for (let number = 0; number < (hasSpaces(this.context.cluster) ? KEYS : FIRST_IN_SPACE); number++) {
+    for (let number = 0; number < KEYS; number++) {
       const key = `k${number}`;
       const store = number >= FIRST_IN_SPACE ? db.space(key) : number % 3 === 1 ? db : db.atomic(number % 2);
       const value =

@@ -6,7 +6,7 @@ import { type Value, WRONG_TYPE } from '../../checks/collection-model.js';
 
 const SHORT_WORD = /^[\w.]+~(\d+)/;
 /** Errors after which a command had no effect (docs/reference/redis.md#errors). */
-const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM|.* needs? cluster format)/;
+const NOT_APPLIED = /^-(NOREPLICAS|CLUSTERDOWN|TRYAGAIN|LOADING|OOM)/;
 
 /** Runs the commands in its arguments, each of which is its number of words and then those words. It is long enough to travel by its SHA-1. */
 const SCRIPT = `local replies, at = {}, 1

@@ -116,12 +116,8 @@ final class Calls {
     if (consistency == Consistency.ONE) {
       throw Failures.badArgument(call + " needs a majority; " + call + "Plain takes the consistency ONE.");
     }
-    boolean awaitsAll = consistency == Consistency.ALL;
-    if (awaitsAll && engine.connections.format < CounterTerms.FORMAT_OF_ALL) {
-      throw Failures.badArgument(call + " takes the consistency ALL once all nodes run release 0.9.0 or a later one.");
-    }
     SerialRequest<Long> request = SerialRequest.add(written(name), amount, subtracts, terms.expiry());
-    if (awaitsAll) request.body()[1] |= CounterTerms.OPTION_ALL;
+    if (consistency == Consistency.ALL) request.body()[1] |= CounterTerms.OPTION_ALL;
     return serial(request, choices);
   }
 

@@ -25,8 +25,6 @@ final class Connections implements Link.Owner {
 
   /** The latest one; null until a node has sent one. */
   Topology topology;
-  /** Its cluster format, for the threads that make calls. */
-  volatile int format;
   final ZoneDistances zones;
   private final Engine engine;
   final Heartbeat heartbeat;
@@ -219,7 +217,6 @@ final class Connections implements Link.Owner {
       return;
     }
     this.topology = topology;
-    format = placement.format();
     if (known == null && earlier != null) {
       engine.session.era++;
       engine.session.answered = new AnsweredIds();

@@ -2,9 +2,8 @@ package memdb.client;
 
 /** What the options of a counter's handle say. {@code consistency} is null if they name none. */
 record CounterTerms(Expiry expiry, Consistency consistency) {
-  /** The option of a serial add that waits for all replicas, and the first cluster format that has it. */
+  /** The option of a serial add that waits for all replicas. */
   static final int OPTION_ALL = 8;
-  static final int FORMAT_OF_ALL = 9;
 
   static CounterTerms of(Option... options) {
     Choices choices = new Choices("counter", Choices.COUNTER, options);

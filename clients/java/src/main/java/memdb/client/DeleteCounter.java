@@ -5,8 +5,7 @@ package memdb.client;
  * takes effect once. Both steps share one time limit, and one place among the calls on the counter.
  */
 final class DeleteCounter extends Call<Void> {
-  /** The first cluster format that has surveys, and two of their results. */
-  private static final int FORMAT_OF_SURVEYS = 9;
+  /** Two of the results of a survey. */
   private static final int NOTHING = 0;
   private static final int ONLY_SERIAL_ADDS = 1;
 
@@ -27,7 +26,7 @@ final class DeleteCounter extends Call<Void> {
   @Override
   void start() {
     Routes routes = engine.dispatcher.routes;
-    if (routes == null || engine.connections.format < FORMAT_OF_SURVEYS) {
+    if (routes == null) {
       PlainCall<Void> whole = new PlainCall<>(engine, KeyRequests.counterDelete(consistency.level, name), timeoutMs);
       running = whole;
       whole.startFor(this);

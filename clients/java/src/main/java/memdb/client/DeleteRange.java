@@ -77,8 +77,7 @@ final class DeleteRange extends Call<Long> {
       start();
       return;
     }
-    run(deleteMany.apply(keys).withoutFailing(),
-        results -> onDeleted(results, key.isEmpty(), engine.connections.format >= Wire.FORMAT_OF_SPACES));
+    run(deleteMany.apply(keys).withoutFailing(), results -> onDeleted(results, key.isEmpty(), true));
     keys = new ArrayList<>();
   }
 

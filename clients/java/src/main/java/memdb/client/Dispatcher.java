@@ -155,10 +155,7 @@ final class Dispatcher {
     }
   }
 
-  void onRefused(Operation<?> operation, Link link, MemDbException refusal) {
-    boolean isUnknown = refusal.getMessage().contains("does not know operation");
-    boolean isTooOld = isUnknown && !refusal.isRetryable();
-    MemDbException error = isTooOld ? Failures.olderNode(link.node(), refusal) : refusal;
+  void onRefused(Operation<?> operation, Link link, MemDbException error) {
     if (operation.overcomes(error)) return;
     ErrorCode code = error.code();
     if (code == ErrorCode.OVERLOADED && operation.kind.isPlain()) link.onOverloaded();

@@ -146,12 +146,6 @@ final class Failures {
     return interrupted(ErrorCode.TIMEOUT, what, kind, true, address.toString(), null);
   }
 
-  static MemDbException olderNode(String node, MemDbException refusal) {
-    String message =
-        "Node " + node + " is of an earlier release, which does not know this operation: upgrade all nodes first.";
-    return at(node, ErrorCode.NOT_SUPPORTED, message, refusal);
-  }
-
   /** Rewords the error if a node of another cluster now answers at this address; returns other errors as they are. */
   static MemDbException ofDial(Address address, MemDbException error) {
     return error.code() == ErrorCode.WRONG_CLUSTER ? takenOver(address, error) : error;

@@ -56,7 +56,7 @@ final class Handshake {
     random.accept(scalar);
     random.accept(nonce);
     hello = new BodyWriter(118 + keyId.length())
-        .u8(Wire.VERSION).u8(Wire.VERSION).u8(ROLE_CLIENT).u8(keyId.length()).u32(Wire.FEATURES)
+        .u8(Wire.VERSION).u8(Wire.FORMAT_HIGHEST).u8(ROLE_CLIENT).u8(keyId.length()).u32(Wire.FEATURES)
         .bytes(bytes(clusterId)).bytes(bytes(identity))
         .zeros(12) // Only nodes have a generation and a boot nonce.
         .bytes(publicKey(scalar)).bytes(nonce).bytes(keyId.getBytes(US_ASCII))
@@ -79,9 +79,9 @@ final class Handshake {
       throw new MemDbException(ErrorCode.AUTHENTICATION_FAILED, "The node did not prove that it knows key " + keyId
           + ". Check the key id, the secret and the address: each role has keys of its own.");
     }
-    if (version != Wire.VERSION) {
+    if (version < Wire.VERSION || version > Wire.FORMAT_HIGHEST) {
       throw new MemDbException(ErrorCode.UNSUPPORTED_VERSION,
-          "The node chose protocol version " + version + ", offered was " + Wire.VERSION + ".");
+          "The node chose protocol version " + version + ", offered were up to " + Wire.FORMAT_HIGHEST + ".");
     }
     if ((peer.features() & ~Wire.FEATURES) != 0) throw new MalformedException("features that were not offered");
     if (!clusterId.equals(NO_CLUSTER) && !peer.clusterId().equals(NO_CLUSTER) && !clusterId.equals(peer.clusterId())) {

@@ -142,8 +142,7 @@ final class LockLine {
     for (LockPlan.Wish wish : sent) wish.party().onSent();
     long timeoutMs = Math.min(engine.settings.timeoutMs(), plan.shortestLeaseMs / 2);
     List<LockRequests.Edit> edits = sent.stream().map(LockPlan.Wish::edit).toList();
-    SerialCall<Optional<LockRequests.View>> call =
-        new SerialCall<>(engine, LockRequests.edit(key, edits, engine.connections.format), timeoutMs);
+    SerialCall<Optional<LockRequests.View>> call = new SerialCall<>(engine, LockRequests.edit(key, edits), timeoutMs);
     call.isUrgent = true;
     isSending = true;
     isOutdated = false;

@@ -3,7 +3,6 @@ package memdb.client;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -11,43 +10,8 @@ import java.util.stream.Collectors;
 
 /** Encodes the requests of locks, and decodes their replies (protocol/PROTOCOL.md#locks). */
 final class LockRequests {
-  /** The script of protocol/src/lock-line.ts, for clusters of format 8. A test keeps the two equal. */
-  static final String SCRIPT = """
-    local text, line = redis.call('get', KEYS[1]), {}
-    if text then
-      local isJson, first = pcall(cjson.decode, text)
-      if not (isJson and type(first) == 'table' and first.holder and first.nonce and first.leaseMs) then return text end
-      line, first.waiters = first.waiters or {}, nil
-      table.insert(line, 1, first)
-    end
-    local places, count, isChanged = {}, #line, false
-    for at, ticket in ipairs(line) do places[ticket.holder] = at end
-    for _, edit in ipairs(cjson.decode(ARGV[1])) do
-      local verb, ticket = edit.verb, edit.ticket
-      local at = places[ticket.holder]
-      if not at then
-        if verb == 'join' or (verb == 'take' and count == 0) then
-          line[#line + 1], places[ticket.holder], count, isChanged = ticket, #line + 1, count + 1, true
-        end
-      elseif verb == 'renew' then line[at], isChanged = ticket, true
-      elseif verb == 'leave' or (verb == 'evict' and line[at].nonce == ticket.nonce) then
-        line[at], places[ticket.holder], count, isChanged = false, nil, count - 1, true
-      end
-    end
-    if not isChanged then return text end
-    local first, waiters = nil, {}
-    for _, ticket in ipairs(line) do
-      if ticket and first then waiters[#waiters + 1] = ticket elseif ticket then first = ticket end
-    end
-    if not first then redis.call('del', KEYS[1]) return false end
-    if #waiters > 0 then first.waiters = waiters end
-    text = cjson.encode(first)
-    redis.call('set', KEYS[1], text)
-    return text""";
   private static final int REPORTED_MAX = 1024;
-  /** The first cluster format in which a change edits a line. */
-  private static final int FORMAT_OF_CHANGES = 9;
-  /** The fixed fields of that change: no condition, the effect "line", no expiry, and the value after it. */
+  /** The fixed fields of the change that edits a line: no condition, the effect "line", no expiry, and the value after it. */
   private static final String CHANGE_HEAD = "\0\5\1\2";
 
   /** In a change, each is its ordinal. */
@@ -61,18 +25,15 @@ final class LockRequests {
   private LockRequests() {}
 
   /** Applies the edits, if any, and returns the line after them; nothing if the key holds another value. */
-  static SerialRequest<Optional<View>> edit(byte[] key, List<Edit> edits, int format) {
-    String tag = Integer.toUnsignedString(KeyHash.of(key, 0));
-    if (format >= FORMAT_OF_CHANGES && !edits.isEmpty()) {
-      String change = edits.stream().map(edit -> edit.verb().ordinal() + ticketOf(edit, edits.size() == 1, tag))
-          .collect(Collectors.joining("\n", CHANGE_HEAD, ""));
-      return SerialRequest.changeLine(key, Arguments.bytes(change), (value, stamp) -> view(value, stamp.counter()));
+  static SerialRequest<Optional<View>> edit(byte[] key, List<Edit> edits) {
+    if (edits.isEmpty()) {
+      return new Command<>("get", key, Elements.TEXT)
+          .executeStamped((stamp, reply) -> view(reply.optional(Resp::bytes).orElse(null), stamp.counter()));
     }
-    String json = edits.stream().map(edit -> json(edit, tag)).collect(Collectors.joining(",", "[", "]"));
-    Command<String> command = edits.isEmpty()
-        ? new Command<>("get", key, Elements.TEXT)
-        : new Command<>(List.of("eval", SCRIPT, "1"), key, Elements.TEXT).word(json);
-    return command.executeStamped((stamp, reply) -> view(reply.optional(Resp::bytes).orElse(null), stamp.counter()));
+    String tag = Integer.toUnsignedString(KeyHash.of(key, 0));
+    String change = edits.stream().map(edit -> edit.verb().ordinal() + ticketOf(edit, edits.size() == 1, tag))
+        .collect(Collectors.joining("\n", CHANGE_HEAD, ""));
+    return SerialRequest.changeLine(key, Arguments.bytes(change), (value, stamp) -> view(value, stamp.counter()));
   }
 
   static MemDbException noLock(byte[] name) {
@@ -108,15 +69,6 @@ final class LockRequests {
     return "{\"at\":" + ticket.atMs() + ",\"nonce\":\"" + ticket.nonce() + "\",\"leaseMs\":" + ticket.leaseMs()
         + ",\"holder\":\"" + ticket.holder() + "\",\"tag\":" + tag
         + (ticket.value() == null ? "" : ",\"value\":\"" + ticket.value() + "\"") + "}";
-  }
-
-  /** The first bytes of the line that the script writes depend on the order of these fields. */
-  private static String json(Edit edit, String tag) {
-    LockTicket ticket = edit.ticket();
-    return "{\"verb\":\"" + edit.verb().name().toLowerCase(Locale.ROOT) + "\",\"ticket\":{\"holder\":\""
-        + ticket.holder() + "\",\"nonce\":\"" + ticket.nonce() + "\",\"leaseMs\":" + ticket.leaseMs()
-        + (ticket.value() == null ? "" : ",\"value\":\"" + ticket.value() + "\"")
-        + ",\"tag\":" + tag + ",\"at\":" + ticket.atMs() + "}}";
   }
 
   private static Optional<View> view(byte[] value, long counter) {

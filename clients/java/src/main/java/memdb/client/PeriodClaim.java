@@ -53,8 +53,7 @@ final class PeriodClaim extends Call<Boolean> {
   private void claim(long beginMs, List<LockRequests.Edit> before, Consumer<LockTicket> onFirst) {
     List<LockRequests.Edit> edits = new ArrayList<>(before);
     edits.add(new LockRequests.Edit(LockRequests.Verb.TAKE, ticket.withValue(Long.toString(beginMs))));
-    SerialCall<Optional<LockRequests.View>> call =
-        new SerialCall<>(engine, LockRequests.edit(key, edits, engine.connections.format), timeoutMs);
+    SerialCall<Optional<LockRequests.View>> call = new SerialCall<>(engine, LockRequests.edit(key, edits), timeoutMs);
     running = call;
     // The repeat of a claim may find that it has lapsed.
     Consumer<LockRequests.View> onView = view -> onFirst.accept(view.first() == null ? ticket : view.first());

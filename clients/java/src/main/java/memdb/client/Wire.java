@@ -69,8 +69,9 @@ final class Wire {
   static final int FEATURES = 0x875fff;
 
   /** The oldest cluster format in which this client works. */
-  static final int FORMAT_OLDEST = 8;
-  static final int FORMAT_OF_SPACES = 9;
+  static final int FORMAT_OLDEST = 9;
+  /** The newest one that it knows. It states that as its highest version in the handshake. */
+  static final int FORMAT_HIGHEST = 10;
   /** The body of a ping that is a probe. */
   static final byte PROBE_BYTE = 0x3f;
   static final int ALL_REPLIES = 255;

@@ -196,14 +196,6 @@ class ConnectionsTest extends WithFakeNodes {
   }
 
   @Test
-  void aNodeWithoutAnOperationIsNamedAsTooOld() {
-    connect(1);
-    CompletableFuture<TryAddResult> call = async.counter("c").tryAdd(1, 5);
-    asked(1).refuseSaying(ErrorCode.BAD_REQUEST, false, "this node does not know operation 0x58");
-    Checks.says("earlier release", failure(ErrorCode.NOT_SUPPORTED, Outcome.NOT_APPLIED, call));
-  }
-
-  @Test
   void aPauseOfTheProgramFailsNoCall() {
     connect(1);
     CompletableFuture<Void> write = async.set("k", "1");

@@ -44,11 +44,6 @@ class SourcesTest {
     assertEquals(List.of(), findings.get(false));
   }
 
-  @Test
-  void theScriptOfLocksIsThatOfTheProtocol() throws IOException {
-    assertTrue(Files.readString(Path.of("../../protocol/src/lock-line.ts")).contains("`" + LockRequests.SCRIPT + "`"));
-  }
-
   /** Before Java 24 a virtual thread that waits inside a monitor keeps its carrier. */
   @Test
   void nothingIsSynchronized() throws IOException {
