@@ -2,6 +2,8 @@
 const FIRST_FORMATS = {
   /** A space that has an expiry of its own keeps its root while it has no keys. */
   emptySpaces: 10,
+  /** No scan lists the key that stores an atomic database, and no deletion ends it. Earlier tools find and flush databases that way. */
+  hiddenDatabaseKeys: 10,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

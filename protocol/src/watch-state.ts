@@ -37,7 +37,11 @@ const EXPIRY_ENTRY_BYTES = 64;
 const EXPIRY_SCAN_INTERVAL_MS = 200;
 const NO_BYTES = new Uint8Array(0);
 
-type ReportedVersion = WireStamp & { readonly hasValue: boolean; readonly isString: boolean };
+type ReportedVersion = WireStamp & {
+  readonly hasValue: boolean;
+  readonly isString: boolean;
+  readonly expiresAtMs: number;
+};
 
 /**
  * The client's side of a watch, without I/O: it builds requests and turns replies into events. Nodes keep no state
@@ -141,8 +145,15 @@ export class WatchState {
     // At equal stamps the deletion is newer: it is an eviction or an expiry.
     const order =
       last && (compareStamps(stamp.counter, stamp.node, last.counter, last.node) || +last.hasValue - +hasValue);
-    if (order !== undefined && order <= 0) return;
-    this.#reported.set(name, { counter: stamp.counter, node: stamp.node, hasValue, isString: value !== undefined });
+    // The expiry of a space changes that of its keys, and not their stamps.
+    if (order !== undefined && order <= 0 && (order < 0 || !hasValue || expiresAtMs === last?.expiresAtMs)) return;
+    this.#reported.set(name, {
+      counter: stamp.counter,
+      node: stamp.node,
+      hasValue,
+      isString: value !== undefined,
+      expiresAtMs,
+    });
     // The string was deleted before the collection was made. A program that ignores collections must learn that.
     if (kind === 'collection' && last?.isString === true)
       news.push({

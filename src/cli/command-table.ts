@@ -62,6 +62,8 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['log', async () => (await import('./commands/log.js')).registerLogCommand],
 ]);
 
+export const COMMAND_NAMES: readonly string[] = [...commands.keys()];
+
 /** Loads the node lazily. It is half of the program, and `--help` and `--check-config` start faster without it. */
 async function runServer(options: RunServerOptions): Promise<ExitCode> {
   return await (await import('../daemon/run-server.js')).runServer(options);

@@ -48,15 +48,24 @@ export class PagedString {
     return latin1Of(bytes, 0, bytes.length);
   }
 
-  /** Writes `part` at the offset `at`, and makes the string longer if it ends before. */
-  write(at: number, part: string): void {
+  /**
+   * Writes `part` at the offset `at`, and makes the string longer if it ends before. Unless `mayHide`, the pieces in which it replaces
+   * bytes are written anew, since a patch would leave those bytes stored.
+   */
+  write(at: number, part: string, mayHide = true): void {
     const end = at + part.length;
     const before = this.length;
     if (end > before) this.#tree.put(LENGTH_KEY, `${end}`);
     for (let start = at - (at % PIECE_BYTES); start < end; start += PIECE_BYTES) {
       const from = Math.max(at, start);
       const inPiece = part.slice(from - at, start + PIECE_BYTES - at);
-      this.#writeInPiece(start, Math.min(start + PIECE_BYTES, Math.max(before, end)), from, inPiece);
+      this.#writeInPiece(
+        start,
+        Math.min(start + PIECE_BYTES, Math.max(before, end)),
+        from,
+        inPiece,
+        mayHide || from >= before,
+      );
     }
   }
 
@@ -69,10 +78,10 @@ export class PagedString {
     if (shown !== piece) tree.put(pieceKey(start), shown);
   }
 
-  #writeInPiece(start: number, end: number, at: number, part: string): void {
+  #writeInPiece(start: number, end: number, at: number, part: string, mayPatch: boolean): void {
     const tree = this.#tree;
     const [first, after] = [patchKey(start), pieceKey(start + PIECE_BYTES)].map((key) => tree.rankOf(key));
-    if (after - first + part.length / PATCH_BYTES > PATCHES_MAX || part.length === end - start) {
+    if (!mayPatch || after - first + part.length / PATCH_BYTES > PATCHES_MAX || part.length === end - start) {
       const piece = this.#readWith(start, end, at, part);
       tree.cut(first, after);
       tree.put(pieceKey(start), piece);

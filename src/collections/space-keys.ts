@@ -59,13 +59,17 @@ export class SpaceKeys extends DatabaseKeys {
   }
 
   find(name: string): Entry {
-    let entry = this.#entries.get(name);
-    if (entry === undefined) {
-      const stored = this.#tree.storedValueOf(BY_NAME + name);
-      entry = stored === undefined ? ABSENT : this.#decode(stored);
-      this.#entries.set(name, entry);
-    }
+    const entry = this.#peek(name);
+    this.#entries.set(name, entry);
     return entry;
+  }
+
+  /** Like `find`, but keeps nothing. A question about many keys must not hold all their values. */
+  #peek(name: string): Entry {
+    const known = this.#entries.get(name);
+    if (known !== undefined) return known;
+    const stored = this.#tree.storedValueOf(BY_NAME + name);
+    return stored === undefined ? ABSENT : this.#decode(stored);
   }
 
   #decode(stored: LeafValue): Entry {
@@ -159,14 +163,7 @@ export class SpaceKeys extends DatabaseKeys {
   }
 
   expiredNames(nowMs: number, most: number): Set<string> {
-    return new Set(this.dueNames(nowMs, most).filter((name) => this.find(name).hasEnded(nowMs)));
-  }
-
-  areAllExpired(nowMs: number): boolean {
-    const { count } = this;
-    if (count === 0 || this.expiring !== count) return false;
-    const lastDueMs = sortableNumberAt(this.#tree.entryAt(count - 1)[0], 1);
-    return lastDueMs <= nowMs && this.expiredNames(nowMs, count).size === count;
+    return new Set(this.dueNames(nowMs, most).filter((name) => this.#peek(name).hasEnded(nowMs)));
   }
 
   #rankOf(bound: string): number {
@@ -186,11 +183,11 @@ export class SpaceKeys extends DatabaseKeys {
 
   /** In the order of the names. */
   eachName(prefix: string, nowMs: number, visit: (name: string) => void): void {
-    const expired = this.expiredNames(nowMs, Number.POSITIVE_INFINITY);
     const start = BY_NAME + prefix;
+    const mayHaveExpired = this.dueMs <= nowMs;
     this.#tree.eachKey(this.#tree.rankOf(start), this.#tree.count, (key) => {
       if (!key.startsWith(start)) return false;
-      if (!expired.has(key.slice(1))) visit(key.slice(1));
+      if (!(mayHaveExpired && this.#peek(key.slice(1)).hasEnded(nowMs))) visit(key.slice(1));
       return true;
     });
   }

@@ -1,7 +1,8 @@
-import { CollectionType } from '@memdb/protocol';
+import { CollectionType, capabilitiesOf } from '@memdb/protocol';
 import type { FieldTimes } from '../model/field-times.js';
 import { AtomicDatabase, type OrderedNames } from './atomic-database.js';
 import type { Collection } from './collection.js';
+import type { Entry } from './entry.js';
 import type { PageReader } from './page-reader.js';
 import type { PageWriter } from './page-writer.js';
 import { SpaceKeys } from './space-keys.js';
@@ -19,6 +20,8 @@ export class Space extends AtomicDatabase {
   override expiresAtMs = 0;
   /** The counter of the space's stamp. No key has a higher version, and each later write gives one. */
   stampCounter = 0;
+  /** The cluster's format, which says what a round may store. */
+  format = 0;
   declare keys: SpaceKeys;
 
   constructor(pages: PageReader, stored: Collection | undefined) {
@@ -28,6 +31,19 @@ export class Space extends AtomicDatabase {
   /** The root says when its first key expires, as that of a hash does for its fields. */
   override get fieldTimes(): FieldTimes | undefined {
     return this.keys.expiring === 0 ? undefined : { firstMs: this.keys.dueMs, lastMs: 0 };
+  }
+
+  /** An empty space keeps its root for its expiry. */
+  override get plainEntry(): Entry | undefined {
+    return this.#outlastsKeys ? undefined : super.plainEntry;
+  }
+
+  get #outlastsKeys(): boolean {
+    return this.expiresAtMs !== 0 && capabilitiesOf(this.format).emptySpaces;
+  }
+
+  get exists(): boolean {
+    return this.#outlastsKeys || this.size !== 0;
   }
 
   override get heldBytes(): number {
@@ -53,11 +69,6 @@ export class Space extends AtomicDatabase {
     });
     this.expiresAtMs = expiresAtMs;
     this.touch();
-  }
-
-  /** A space whose keys have all expired has ended, although no round may have said so. Its successor must not get its expiry. */
-  endIfAllExpired(): void {
-    if (this.expiresAtMs !== 0 && this.keys.areAllExpired(this.nowMs)) this.clear();
   }
 
   override clear(): void {

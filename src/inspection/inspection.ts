@@ -67,14 +67,25 @@ export class Inspection {
   }
 
   /**
-   * Called before an operation begins. If it is sampled, its target is wrapped so that the answer is noticed. `serial`
+   * Called before an operation on one key begins. If it is sampled, its target is wrapped so that the answer is noticed. `serial`
    * has the key and commands of a serial operation. Hot path.
    */
   onOperation(request: Request, serial: SerialOperation | undefined): void {
     if (request.isForwarded) return;
     if (serial !== undefined && changesLine(serial)) this.#noteTickets(request.target.session, serial);
     const weight = this.#weightOfNext(request.opcode);
-    if (weight !== 0) this.#follow(request, serial, weight);
+    if (weight === 0) return;
+    const hasCommands = serial?.task === 'query' || serial?.task === 'execute';
+    const subject = hasCommands ? this.#options.subjectOf(serial.change.value) : undefined;
+    const outer = storedKeyOf(request, serial);
+    const isInside = subject?.key !== undefined && isAtomicDatabase(outer.database);
+    this.#follow(request, weight, isInside ? keyInDatabase(outer.database, subject.key) : outer, subject);
+  }
+
+  /** Like `onOperation`, for a page of a scan or a range. Its prefix stands in the place of a key. Hot path. */
+  onListing(request: Request, prefixOf: () => NamedKey): void {
+    const weight = this.#weightOfNext(request.opcode);
+    if (weight !== 0) this.#follow(request, weight, prefixOf(), undefined);
   }
 
   /**
@@ -110,17 +121,11 @@ export class Inspection {
     return this.#samplers[opcode].next(turn.nowMs, intervalMax);
   }
 
-  #follow(request: Request, serial: SerialOperation | undefined, weight: number): void {
+  #follow(request: Request, weight: number, key: NamedKey, subject: CommandSubject | undefined): void {
     const { target, opcode } = request;
     const connection = this.#connections.get(target.session);
     if (connection === undefined) return;
-    const { clock, subjectOf } = this.#options;
-    const hasCommands = serial?.task === 'query' || serial?.task === 'execute';
-    const subject = hasCommands ? subjectOf(serial.change.value) : undefined;
-    const isScan = operationOf(opcode)?.part === 'scans';
-    const outer = isScan ? keyInDatabase(connection.describe().database ?? 0, NO_KEY) : storedKeyOf(request, serial);
-    const isInside = subject?.key !== undefined && isAtomicDatabase(outer.database);
-    const key = isInside ? keyInDatabase(outer.database, subject.key) : outer;
+    const { clock } = this.#options;
     const trace = target.trace ?? new Trace(clock, undefined, opcode, request.consistency, request.keyValue.hash);
     const onEnded = this.#beginSample(connection, opcode, weight, key, subject, trace);
     request.target = new PerRequestReplyTarget(target, request.returnsExpiry, trace, () => {
@@ -144,7 +149,9 @@ export class Inspection {
     return (error) => {
       const nowMs = clock.monotonicMs();
       const tookMs = nowMs - startedMs;
-      const counted = connection.inspects === true ? keyInDatabase(key.database, NO_KEY) : key;
+      const part = operationOf(opcode)?.part;
+      const isOfNoKey = connection.inspects === true || part === 'scans' || part === 'ranges';
+      const counted = isOfNoKey ? keyInDatabase(key.database, NO_KEY) : key;
       this.#activity.addSample({ key: counted, clientKey, operation, isWrite: !isRead(opcode), weight, tookMs }, nowMs);
       if (tookMs < this.thresholdMs) return;
       this.#lastSlowMs.set(connection, nowMs);

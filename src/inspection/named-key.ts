@@ -9,7 +9,7 @@ const NAME_BYTES_MAX = 256;
 /** What a request is about. */
 export interface NamedKey {
   readonly database: number;
-  /** The key's first bytes, one character for each. Empty for a request about a whole database. */
+  /** The key's first bytes, one character for each. Of a listing it is the prefix. Empty for a request about a whole database. */
   readonly name: string;
   readonly isCut: boolean;
   readonly isCounter: boolean;

@@ -32,6 +32,7 @@ export interface ScanTerms {
   readonly prefix: Uint8Array;
   /** Whether to also list keys that have a value on one replica and a newer deletion on another. */
   readonly includesUncertain: boolean;
+  readonly showsDatabaseKeys: boolean;
   readonly hashSeed: number;
   /** The reply covers no partition from here on. */
   readonly endPartition: number;
@@ -122,7 +123,7 @@ export class Scan {
   }
 
   #addKey(key: Uint8Array, agreed: ScanEntry | undefined): void {
-    if (!mayShow(this.replyTo.target, this.namespace, key)) return;
+    if (!mayShow(this.replyTo.target, this.namespace, key, this.terms.showsDatabaseKeys)) return;
     appendScanKey(this.#keys, key);
     this.terms.values?.add(agreed);
     this.#lastKey = key;

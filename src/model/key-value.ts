@@ -17,6 +17,11 @@ export class KeyValue {
   /** When the value expires, Unix milliseconds; 0: never. */
   expiresAtMs = 0;
 
+  /** Forgets the last key and value, whose buffer may hold another client's bytes by now. */
+  clear(): void {
+    this.hash = this.keyLength = this.valueLength = 0;
+  }
+
   /** Copies the key and value of `other` into a new buffer. */
   copyFrom(other: KeyValue): void {
     const { keyLength, valueLength } = other;

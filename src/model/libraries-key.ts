@@ -17,11 +17,6 @@ export function isHiddenKey(bytes: Uint8Array | DataView, start = 0, length: num
   return length > IDEMPOTENCY_RECORD_PREFIX.length && beginsWith(bytes, start, IDEMPOTENCY_RECORD_PREFIX);
 }
 
-/** Like `isHiddenKey`, for a name with one character for each byte. */
-export function isHiddenName(name: string): boolean {
-  return name === LIBRARIES_KEY || name.startsWith(IDEMPOTENCY_RECORD_PREFIX);
-}
-
 function beginsWith(bytes: Uint8Array | DataView, start: number, prefix: string): boolean {
   for (let at = 0; at < prefix.length; at++) {
     const byte = bytes instanceof DataView ? bytes.getUint8(start + at) : bytes[start + at];

@@ -1,11 +1,23 @@
 import { keyHash, viewOf } from '@memdb/protocol';
-import { DATABASES, databaseKeyPrefix, PARTITIONED_DATABASES } from './database-prefix.js';
+import {
+  DATABASE_PREFIX_BYTES,
+  DATABASES,
+  databaseKeyPrefix,
+  databaseOfBytes,
+  isAtomicDatabase,
+  PARTITIONED_DATABASES,
+} from './database-prefix.js';
 
 /** The serial key that stores an atomic database. */
 export interface RootKey {
   readonly database: number;
   readonly key: Uint8Array;
   readonly hash: number;
+}
+
+/** Whether a stored key is that of an atomic database. Hot path. */
+export function isDatabaseKey(bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
+  return length === DATABASE_PREFIX_BYTES && isAtomicDatabase(databaseOfBytes(bytes, start, length));
 }
 
 export function rootKeyOf(database: number, hashSeed: number): RootKey {

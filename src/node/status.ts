@@ -1,5 +1,6 @@
 import type {
   AtomicDatabaseReport,
+  DatabaseReport,
   LimitReport,
   NodeFindings,
   NodeFormats,
@@ -55,8 +56,16 @@ export interface NodeState extends ReadinessFacts {
     | undefined;
 }
 
+export interface NodeStatus extends Readonly<Record<string, unknown>> {
+  readonly databases: readonly DatabaseReport[];
+  readonly atomicDatabases: readonly AtomicDatabaseReport[];
+  readonly keyspace: KeyCounts | undefined;
+  readonly evictions: Readonly<Record<number, number>> | undefined;
+  readonly storage: { readonly accountedBytes: number } | undefined;
+}
+
 /** The answer to the `status` operation, sent as JSON. */
-export function nodeStatus(node: NodeState): object {
+export function nodeStatus(node: NodeState): NodeStatus {
   const { topology, membership, replication, store } = node;
   return {
     uuid: node.uuid,

@@ -6,6 +6,11 @@ export const KEY_HOLDS_SPACE: ReplyError = refusal(
   'the key holds a space, which no write replaces or deletes; use the calls of the space, or drop it',
 );
 
+export const KEY_OF_DATABASE: ReplyError = refusal(
+  'wrong-type',
+  'this key stores a whole atomic database, which no write replaces or deletes; select that database, or flush it',
+);
+
 export const KEY_HOLDS_NO_SPACE: ReplyError = refusal(
   'wrong-type',
   'the key with the name of this space holds another value; delete it, or give the space another name',

@@ -29,7 +29,7 @@ import {
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../requests/serial-errors.js';
-import { KEY_HOLDS_NO_SPACE, KEY_HOLDS_SPACE, SPACE_FULL } from '../requests/space-errors.js';
+import { KEY_HOLDS_NO_SPACE, KEY_HOLDS_SPACE, KEY_OF_DATABASE, SPACE_FULL } from '../requests/space-errors.js';
 import {
   DATABASE_FULL,
   ERROR_BY_STORE_ADMISSION_RESULT,
@@ -45,6 +45,7 @@ const ERROR_BY_RESULT_KIND = {
   'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
   'wrong-type': WRONG_TYPE,
   'holds-space': KEY_HOLDS_SPACE,
+  'holds-database': KEY_OF_DATABASE,
   'no-space': KEY_HOLDS_NO_SPACE,
   'space-full': SPACE_FULL,
   'bad-edit': refusal(

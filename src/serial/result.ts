@@ -8,7 +8,7 @@ import { Span } from '../model/span.js';
  * - `applied`: it wrote a version, or read one.
  * - `unmet`, `no-number`, `too-long`, `overflow`, `too-many-times`, `window-passed`, `wrong-type`, `bad-edit`: it was evaluated, and had no effect.
  * - `locked`: it would have replaced or deleted a held lock.
- * - `holds-space`: it would have replaced or deleted a space. `no-space`: it is for a space, and the key has another value.
+ * - `holds-space`, `holds-database`: it would have replaced or deleted one. `no-space`: it is for a space, and the key has another value.
  * - `too-many-keys`, `memory-full`, `database-full`, `space-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
@@ -29,6 +29,7 @@ export type ResultKind =
   | 'bad-edit'
   | 'locked'
   | 'holds-space'
+  | 'holds-database'
   | 'no-space'
   | 'space-full'
   | 'too-many-keys'

@@ -1,4 +1,4 @@
-import { Feature, FORMAT_OLDEST, type ReportedConnection, type ServerHandshakeResult } from '@memdb/protocol';
+import { Feature, PROTOCOL_VERSION, type ReportedConnection, type ServerHandshakeResult } from '@memdb/protocol';
 import type { ClientConnection } from '../inspection/client-connection.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
@@ -22,7 +22,7 @@ export class InspectedSession implements ClientConnection {
     this.#session = session;
     this.clientKey = keyId;
     this.inspects = (features & Feature.inspects) !== 0;
-    this.#format = version < FORMAT_OLDEST ? undefined : version;
+    this.#format = version === PROTOCOL_VERSION ? undefined : version;
     this.#turn = turn;
   }
 

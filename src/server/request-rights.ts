@@ -1,4 +1,4 @@
-import { decodeScanRequest, Namespace, Opcode } from '@memdb/protocol';
+import { Namespace, Opcode } from '@memdb/protocol';
 import { databaseAt, isAtomicDatabase } from '../model/database-prefix.js';
 import type { KeyValue } from '../model/key-value.js';
 import type { Access, Rights } from '../model/rights.js';
@@ -41,19 +41,6 @@ export function refusalOfViewer({ keyId }: Rights, operation: string): ReplyErro
 export function refusalOfKeyRequest(rights: Rights, opcode: number, key: KeyValue): ReplyError | undefined {
   const access = opcode === Opcode.set || opcode === Opcode.delete ? 'write' : 'read';
   return notPermitted(rights.missingKey(access, key.bytes, key.keyStart, key.keyLength));
-}
-
-/** For a scan of keys or counters. Throws ProtocolError. */
-export function refusalOfScan(
-  rights: Rights,
-  opcode: number,
-  bytes: Uint8Array,
-  view: DataView,
-  start: number,
-  end: number,
-): ReplyError | undefined {
-  const { prefix } = decodeScanRequest(bytes, view, start, end);
-  return notPermitted(rights.missingPrefix(opcode === Opcode.counterScan, prefix));
 }
 
 /** For a key or a counter, as `namespace` says. Hot path. */

@@ -545,6 +545,7 @@ async function* keysOf(keys: readonly string[], failure?: Error): AsyncGenerator
 test('memdb keys prints one raw key per line, and stops at --limit', async (t) => {
   const asked: unknown[] = [];
   const client = {
+    contains: async () => false,
     keysBytes: (options: unknown) => {
       asked.push(options);
       return keysOf(['a:1', 'a:2', '\xff']);
@@ -700,7 +701,8 @@ test('memdb replace asks for a new node only while none waits', async (t) => {
   const settled = { ...SETTLED, epoch: 1, nodes };
   const replace = async (report: object): Promise<string> => {
     const shown = [settled, settled];
-    const topology = async (): Promise<object> => shown.shift() ?? { ...settled, epoch: 3, nodes: nodes.slice(0, 2), removed: [nodes[2]] };
+    const topology = async (): Promise<object> =>
+      shown.shift() ?? { ...settled, epoch: 3, nodes: nodes.slice(0, 2), removed: [nodes[2]] };
     const admin = { topology, status: async () => ({ epoch: 1, ...report }), change: async () => {} };
     const { code, errors } = await run(['replace', '3', '--yes'], { client: { topology: settled, admin } });
     t.is(code, 0, errors);

@@ -28,7 +28,7 @@ staged(
     const { value: event } = await watch.next();
     t.like(event, { kind: 'put', value: '2', stamp: (await acme.getVersion('a')).stamp });
     await acme.expire({ ttlMs: 1000 });
-    t.deepEqual(await take(watch, 1), ['delete a']);
+    t.deepEqual(await take(watch, 2), ['put a 2', 'delete a']);
     await acme.set('c', '3');
     t.deepEqual(await take(acme.watch({ from: watch.token }), 3), ['gap', 'put c 3', 'synced']);
     await t.throwsAsync(take(stage.db.space('acme3').watch(), 2), { code: 'wrong-type' });
@@ -81,4 +81,22 @@ staged('a copy that a watch keeps ends up equal, while nodes die and return', { 
   await acme.set('last', 'v');
   await following;
   t.deepEqual([[...copy].sort(), gaps], [(await all(acme.entries())).map(({ key, value }) => [key, value]), 1]);
+});
+
+staged('a put tells when its key ends with the space, and comes again when that changes', {}, async (t, { db }) => {
+  const acme = db.space('acme');
+  const [soon, later, latest] = [2e12, 3e12, 4e12].map((ms) => new Date(ms));
+  await acme.set('own', '1', { expiresAt: later });
+  await acme.set('plain', '1');
+  const watch = acme.watch({ from: 'now' });
+  await watch.next();
+  for (const [expiresAt, told] of [
+    [latest, [later, latest]],
+    [soon, [soon, soon]],
+    [undefined, [later, undefined]],
+  ] as const) {
+    await (expiresAt === undefined ? acme.persist() : acme.expire({ expiresAt }));
+    t.deepEqual([(await watch.next()).value?.expiresAt, (await watch.next()).value?.expiresAt], [...told]);
+  }
+  await watch.return();
 });

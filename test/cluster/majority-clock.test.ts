@@ -55,10 +55,6 @@ test('with two nodes, one wrong clock can make values expire later but never ear
   }
 });
 
-test('a peer whose release does not report its clock is ignored', (t) => {
-  t.deepEqual(errors(clockOf(HOUR_MS, [0, 0], { wallMs: 0 })), [HOUR_MS, HOUR_MS]);
-});
-
 test('values do not expire early when the monotonic clock jumps together with the local wall clock', (t) => {
   let aheadMs = 0;
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS + aheadMs, wallMs: () => NOON_MS + aheadMs });

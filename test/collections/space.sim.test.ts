@@ -132,13 +132,64 @@ test('a space keeps its expiry through writes, loses it with a drop, and ends wi
   t.deepEqual(await stage.write('s', 'memdb.expire pxat 5', 'dbsize'), [1, 0]);
 });
 
-test('a space that is written just after its last key has expired does not inherit the expiry of the old one', async (t) => {
+test('a space keeps its expiry while it is empty, however its last key has gone', async (t) => {
+  const stage = new SpaceStage();
+  const ways = ['del a', 'pexpire a 50', ['eval', `${LONG_SCRIPT} redis.call('del', 'a')`, '0']];
+  for (const way of ways) {
+    await stage.write('s', 'set a 1', 'memdb.expire pxat 9000000000000');
+    await stage.write('s', way);
+    await stage.pass(5000);
+    t.deepEqual(await stage.read('s', 'memdb.size'), [[0, 0, 9e12]]);
+    t.deepEqual(await stage.write('s', 'set b 1', 'memdb.size', 'del b'), ['OK', [1, 2, 9e12], 1]);
+  }
+  t.deepEqual(await stage.write('s', 'memdb.drop', 'memdb.size'), [1, [0, 0, 0]]);
+  for (const end of ['memdb.expire', 'memdb.expire px 100']) {
+    await stage.write('s', 'set a 1', 'memdb.expire px 60000', 'del a');
+    t.deepEqual(await stage.write('s', end), [1]);
+    await stage.pass(200);
+    t.deepEqual(await stage.call('n1', ['EXISTS', 's']), [':0\r\n']);
+  }
+});
+
+test('in format 9 an empty space has no root, since a replica may not expect one', async (t) => {
+  const stage = new SpaceStage({ nodes: 1, formats: new Map([['n1', 9]]) });
+  await stage.write('s', 'set a 1', 'memdb.expire px 60000', 'del a');
+  t.is(stage.store().census.spaces, 0);
+});
+
+test('a small write to a space whose keys have all expired does small work', async (t) => {
   const stage = new SpaceStage({ nodes: 1 });
   // No round of the node's own comes first.
   stage.store().census.expiringCollections.due = function* () {};
-  await stage.write('s', 'set otp 1 px 100', 'memdb.expire px 60000');
-  await stage.pass(200);
-  t.deepEqual(await stage.write('s', 'set plan pro', 'memdb.size'), ['OK', [1, 7, 0]]);
+  for (let part = 0; part < 10; part++)
+    await stage.write('s', ...Array.from({ length: 1000 }, (_, at) => `set k${part}-${at} v px 5000`));
+  await stage.write('s', 'memdb.expire px 60000');
+  await stage.pass(6000);
+  const { work } = stage.cluster.node('n1').replication?.serial.coordinator.options.commands.pages ?? t.fail();
+  const before = work.spent;
+  t.deepEqual(await stage.write('s', 'set plan pro'), ['OK']);
+  t.true(work.spent - before < 400_000, `${work.spent - before} units of fuel`);
+  t.deepEqual(await stage.read('s', 'keys plan*', 'keys k9-99*'), [['plan'], []]);
+});
+
+test('a change in a long string logs one piece, whatever its length', async (t) => {
+  const stage = new SpaceStage({ nodes: 1, valueBytesMax: 2 ** 20, segmentBytes: 2 ** 23 });
+  const logged = (): number => stage.store().liveBytes + stage.store().stats().deadBytes;
+  await stage.write('s', ['set', 'k', 'x'.repeat(1_000_000)]);
+  for (const line of ['setbit k 4000000 1', 'setrange k 77 abc', 'bitfield k set u8 800000 1']) {
+    const before = logged();
+    await stage.write('s', line);
+    t.true(logged() - before < 20_000, `${line}: ${logged() - before} bytes`);
+  }
+  t.deepEqual(await stage.read('s', 'getrange k 76 80', 'getbit k 4000000', 'strlen k'), ['xabcx', 1, 1_000_000]);
+});
+
+test('FLUSHDB does not empty a space, not even from a script', async (t) => {
+  const stage = new SpaceStage({ nodes: 1 });
+  await stage.write('s', 'set a 1');
+  for (const line of ['flushdb', ['eval', "return redis.call('flushdb')", '0']])
+    t.regex(`${await stage.write('s', line)}`, /a space has no FLUSHDB/);
+  t.deepEqual(await stage.read('s', 'get a'), ['1']);
 });
 
 test('an idle space loses its expired keys and fields, and vanishes with the last', async (t) => {

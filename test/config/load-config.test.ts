@@ -280,5 +280,5 @@ test('enabling compression without an LZ4 package is refused with advice on inst
 });
 
 test('a cluster format that this release does not serve is refused with the way to upgrade', (t) => {
-  t.throws(() => load('[cluster]\nformat = 7'), { message: /from 8 to 9.*remove this setting, stop all nodes/ });
+  t.throws(() => load('[cluster]\nformat = 7'), { message: /from 9 to 10.*remove this setting, stop all nodes/ });
 });

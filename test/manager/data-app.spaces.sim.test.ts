@@ -99,6 +99,8 @@ staged('spaces are listed, sized, expired and dropped over HTTP', {}, async (t, 
   t.like(await ask('POST /v1/spaces/t/a/expire', { ttl: '1h' }), { status: 204 });
   const [size, expiresAt] = [await db.space('t/a').size(), (await db.space('t/a').expiresAt())?.toISOString()];
   t.deepEqual((await ask('GET /v1/spaces/t/a')).json(), { ...size, expiresAt });
+  t.like(await ask('POST /v1/spaces/t/a/expire'), { status: 400 });
+  t.is((await db.space('t/a').expiresAt())?.toISOString(), expiresAt);
   await ask('POST /v1/spaces/t/a/expire', {});
   t.is(await db.space('t/a').expiresAt(), undefined);
   t.like(await ask('DELETE /v1/spaces/t/a', undefined, { 'If-Match': '*' }), { status: 400 });

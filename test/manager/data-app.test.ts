@@ -199,6 +199,7 @@ test('a partly failed multi-key write reports an unknown outcome', async (t) => 
   const app = managerApp({
     set: refuse,
     delete: refuse,
+    relayChange: (key: Uint8Array) => refuse(key).then(() => ({ applied: true })),
     getVersion: refuse,
     contains: async () => true,
     keysPage,

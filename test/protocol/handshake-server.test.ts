@@ -226,9 +226,11 @@ test('two nodes agree on the lower of their formats, also above 9, and with a re
       t.deepEqual(formatsOf({ format: one }, { format: other }), Array(2).fill(Math.min(one, other)));
   const released = { features: FEATURES_KNOWN | 0x7f00_0000 };
   t.deepEqual([formatsOf(released, { format: 10 }), formatsOf({ format: 10 }, released)].flat(), [8, 8, 8, 8]);
-  t.like(converse(clientHandshake({ versions: { min: 1, max: 2 } }), serverHandshake({ format: 9 })).client, {
-    result: { version: 1 },
-  });
+  for (const [client, version] of [
+    [{}, 1],
+    [{ format: 10 }, 10],
+  ] as const)
+    t.like(converse(clientHandshake(client), serverHandshake({ format: 10 })).client, { result: { version } });
 });
 
 test('a client that lacks a required feature is told to upgrade, and a node is not', (t) => {

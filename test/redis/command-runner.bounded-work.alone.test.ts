@@ -91,7 +91,10 @@ function countingManager(failure?: Error) {
     if (failure !== undefined) throw failure;
     return {};
   };
-  return { counts, app: managerApp({ getVersion: operation, set: operation, contains: operation, delete: operation }) };
+  return {
+    counts,
+    app: managerApp({ getVersion: operation, set: operation, contains: operation, relayChange: operation }),
+  };
 }
 
 test.serial('an HTTP request has a bounded number of keys in flight across all its commands', async (t) => {

@@ -4,6 +4,7 @@ import test from 'ava';
 import { NO_PAGES, PageReader } from '../../src/collections/page-reader.js';
 import { PageWriter } from '../../src/collections/page-writer.js';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
+import { FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
 import { RecordKind } from '../../src/model/record.js';
 import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
@@ -13,6 +14,7 @@ import type { FoundRecord } from '../../src/storage/index/found-record.js';
 import { writeOf } from '../harness/support/serial-rounds.js';
 
 const STAMPER = {
+  sets: { format: FORMAT_HIGHEST },
   machine: { holdsBack: () => false },
   self: 1,
   store: {},

@@ -1,91 +1,64 @@
-import { encodeKeyChange, Opcode, Removal, textBytes } from '@memdb/protocol';
+import { byteText, databaseKeyPrefix, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { allowedKeyCountOvershoot } from '../../src/model/limits.js';
+import { failureOf } from '../client/support/client-stage.js';
+import { all, staged } from '../client/support/staged.js';
 import { SpaceStage } from '../collections/space-stage.js';
-import { NEIGHBOUR } from '../harness/simulator/actors/tenancy.js';
+import { BareClient } from '../harness/simulator/actors/bare-client.js';
+import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
+import { written } from '../harness/support/protocol-frames.js';
+import { writeFrame } from '../harness/support/wire.js';
+import { ROWS } from '../server/client-operations.js';
 
-test('no operation on the key of a space replaces, deletes or expires it', async (t) => {
-  const stage = new SpaceStage();
-  await stage.write('s', 'set a 1');
-  const change = (kind: 'keep' | 'remove') =>
-    encodeKeyChange({
-      condition: { kind: 'present' },
-      effect: { kind },
-      expiry: { kind: 'at', ms: 1, unlessSet: false },
-      tells: 'nothing',
-    });
-  for (const [opcode, value] of [
-    [Opcode.set, textBytes('v')],
-    [Opcode.delete, undefined],
-    [Opcode.change, change('keep')],
-    [Opcode.change, change('remove')],
-  ] as const)
-    t.like((await stage.request(opcode, 's', value)).error, { code: 'wrong-type', outcome: 'not-applied' });
-  t.like((await stage.request(Opcode.get, 's')).error, { code: 'wrong-type' });
-  t.deepEqual(await stage.read('s', 'get a', 'memdb.size'), ['1', [1, 2, 0]]);
+const ROOT = databaseKeyPrefix(16);
+
+staged('no listing names the key of a database, and no plain write reaches it', { nodes: 3 }, async (t, { db }) => {
+  await db.database(16).set('job', 'waiting');
+  await db.set('plain', 'v');
+  const watched: unknown[] = [];
+  for await (const { kind, key } of db.watch({ collections: true })) if (kind === 'synced' || !watched.push(key)) break;
+  const { keys } = await db.admin.valuePage(undefined);
+  t.deepEqual(
+    [
+      await all(db.keys()),
+      (await all(db.range())).map(({ key }) => key),
+      watched.slice(1),
+      keys.map(({ key }) => byteText(key)),
+    ],
+    Array(4).fill(['plain']),
+  );
+  const writes = (key: Uint8Array) => [
+    db.set(key, 'v'),
+    db.set(key, 'v', { consistency: 'serial' }),
+    db.setMany([[key, 'v']]),
+    db.cas(key, undefined, 'v'),
+    db.change(key, { then: { set: 'v' } }),
+  ];
+  const deletions = [db.delete(ROOT), db.delete(ROOT, { consistency: 'serial' }), db.deleteMany([ROOT])];
+  const calls = [...deletions, ...writes(ROOT), ...writes(databaseKeyPrefix(17))];
+  for (const failure of await Promise.all(calls.map(failureOf))) t.regex(failure, /^wrong-type not-applied/);
+  t.deepEqual([await db.database(16).get('job'), await db.database(17).get('job')], ['waiting', undefined]);
 });
 
-test('Redis clients get WRONGTYPE for a space, and their listings go on', async (t) => {
-  const stage = new SpaceStage();
-  await stage.write('s', 'set a 1');
-  await stage.call('n1', ['SET', 'string', 'v'], ['HSET', 'hash', 'f', 'v']);
-  const refused = [
-    'GET s;SET s v;SET s v KEEPTTL;MSET s v;DEL s;UNLINK s;GETDEL s;EXPIRE s 1;INCR s;DUMP s',
-    'HSET s f v;HGETALL s;LPUSH s v;SORT s;RENAME s other;RENAME string s;RENAME hash s;COPY s other',
-    'COPY hash s REPLACE;MOVE s 1',
-  ].flatMap((lines) => lines.split(';').map((line) => line.split(' ')));
-  for (const script of ['', 'for n = 1, 5e6 do end'])
-    refused.push(['EVAL', `${script} return redis.call('del', KEYS[1])`, '1', 's']);
-  for (const words of refused) t.regex(`${await stage.call('n2', words)}`, /^-WRONGTYPE/, words.join(' '));
-  t.deepEqual(await stage.call('n2', ['TYPE', 's'], ['EXISTS', 's', 'string', 'hash'], ['TTL', 's'], ['DBSIZE']), [
-    '+space\r\n',
-    ':3\r\n',
-    ':-1\r\n',
-    ':3\r\n',
-  ]);
-  t.deepEqual(await stage.call('n2', ['SCAN', '0', 'TYPE', 'space']), ['*2\r\n$1\r\n0\r\n*1\r\n$1\r\ns\r\n']);
-  t.deepEqual(await stage.read('s', 'get a', 'memdb.size'), ['1', [1, 2, 0]]);
-});
-
-for (const flush of ['FLUSHDB', 'FLUSHALL'])
-  test(`${flush} ends a space`, async (t) => {
-    const stage = new SpaceStage();
-    await stage.write('s', 'set a 1');
-    t.deepEqual(await stage.call('n2', [flush], ['DBSIZE']), ['+OK\r\n', ':0\r\n']);
-    t.deepEqual(await stage.read('s', 'get a'), [null]);
+for (const format of [9, 10]) {
+  test(`in format ${format}, FLUSHALL empties the atomic databases`, async (t) => {
+    const stage = new SpaceStage({ nodes: 1, formats: new Map([['n1', format]]) });
+    await stage.call('n1', ['SELECT', '20'], ['SET', 'k', 'v'], ['SELECT', '0'], ['SET', 'k', 'v'], ['FLUSHALL']);
+    const [ofMain, , ofAtomic] = await stage.call('n1', ['EXISTS', 'k'], ['SELECT', '20'], ['DBSIZE']);
+    t.deepEqual([ofMain, ofAtomic], [':0\r\n', ':0\r\n']);
   });
 
-test('the removal of its application ends a space', async (t) => {
-  const stage = new SpaceStage({ nodes: 1 });
-  const node = stage.cluster.node('n1');
-  const submit = (revision: number, removal: number) =>
-    node.reconfigurer?.submit(
-      {
-        kind: 'application',
-        revision,
-        name: NEIGHBOUR.name,
-        next: { ...NEIGHBOUR, removal, salts: removal === Removal.none ? NEIGHBOUR.salts : [] },
-      },
-      false,
-    );
-  submit(0, Removal.none);
-  await stage.until(() => node.topology?.applications?.revision === 1);
-  await stage.write(`${NEIGHBOUR.name}:s`, 'set a 1');
-  t.is(stage.store().census.spaces, 1);
-  submit(1, Removal.none + 1);
-  await stage.until(() => stage.store().census.spaces === 0);
-});
-
-test('a node that evicts any key spares spaces, and refuses new keys once it has only those', async (t) => {
-  const stage = new SpaceStage({ nodes: 1, eviction: 'allkeys-lru', entriesMax: 10 });
-  for (let at = 0; at < 5; at++) await stage.write(`s${at}`, 'set a 1');
-  await stage.call('n1', ...Array.from({ length: 60 }, (_, at) => ['HSET', `h${at}`, 'f', 'v']));
-  await stage.pass(1000);
-  t.is(stage.store().census.spaces, 5);
-  t.is(stage.store().candidates.keys, stage.store().keys - 5);
-  let result: unknown;
-  for (let at = 5; at <= 11 + allowedKeyCountOvershoot(10) && typeof result !== 'string'; at++)
-    result = await stage.write(`s${at}`, 'set a 1');
-  t.regex(`${result}`, /^memory-full: storage.max_entries/);
-  t.deepEqual(await stage.read('s0', 'get a'), ['1']);
-});
+  test(`in format ${format}, the export of release 0.9.0 is ${format === 9 ? 'served' : 'refused'}`, (t) => {
+    const { world } = new SpaceStage({ nodes: 1, formats: new Map([['n1', format]]) });
+    // It states no format, as that release.
+    const client = new BareClient(world.createPorts('older'), { host: 'n1', port: SIM_PORT });
+    world.runUntil(() => client.ready, world.nowMs + 1000);
+    const refusals: boolean[] = [];
+    for (const [at, [name, , bodyOf]] of ROWS.entries()) {
+      if (name !== 'valueScan' && name !== 'databasePages') continue;
+      client.expectRaw(at, ({ error }) => refusals.push(/upgrade the command memdb/.test(`${error?.message}`)));
+      client.sendRaw(written((out) => writeFrame(out, Opcode[name], 0, at, 0, 1, 0, bodyOf(new Uint8Array(0)))));
+    }
+    world.runUntil(() => refusals.length === 2, world.nowMs + 1000);
+    t.deepEqual(refusals, [format === 10, format === 10]);
+  });
+}

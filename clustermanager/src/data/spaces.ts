@@ -16,7 +16,7 @@ export async function listSpaces(
   return { names: rows.filter(({ collection }) => collection === 'space').map(({ key }) => key), cursor };
 }
 
-/** An absent space has no keys. */
+/** An absent space has neither keys nor an expiry. */
 export async function describeSpace(
   context: DataContext,
   principal: Principal,

@@ -1,5 +1,6 @@
 import type { Client } from '@memdb/client';
 import { withRetries } from '../../migrate/target/attempt.js';
+import { atomicDatabasesInUse } from '../../migrate/target/databases-in-use.js';
 import { scanDatabase } from '../../migrate/target/scan-database.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -15,7 +16,7 @@ export async function requireEmpty(
   timeoutMs: number,
   databases: readonly number[] = part.targets,
 ): Promise<void> {
-  if (part.isWhole && (await client.keysBytes({ timeoutMs }).next()).done !== true) {
+  if (part.isWhole && (await hasKeys(client, timeoutMs))) {
     const message =
       'the cluster is not empty. To go on with a restore that was interrupted, or to add what is missing, use --merge: keys that exist stay as they are. To let the values of the backup win, use --overwrite. To restore only a part, use --database or --prefix';
     throw new CliError('cluster-not-empty', ExitCode.failed, message);
@@ -29,6 +30,11 @@ export async function requireEmpty(
     const { done } = await scanDatabase(client, database, part.prefixIn(database), timeoutMs).next();
     if (done !== true) throw notEmptyError(part, database);
   }
+}
+
+async function hasKeys(client: Client, timeoutMs: number): Promise<boolean> {
+  const { done } = await client.keysBytes({ timeoutMs }).next();
+  return done !== true || (await atomicDatabasesInUse(client, timeoutMs)).length !== 0;
 }
 
 export function notEmptyError(part: RestorePart, database: number): CliError {

@@ -1,10 +1,11 @@
 import { describeKeys } from '@memdb/client/tools';
 import { type Command, Option } from 'commander';
-import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { withRetries } from '../../migrate/target/attempt.js';
+import { atomicDatabasesInUse } from '../../migrate/target/databases-in-use.js';
 import { knownApplications } from '../../migrate/target/known-applications.js';
 import { pagesOfDatabase } from '../../migrate/target/scan-database.js';
 import { databaseFlags, databaseName } from '../../model/database-names.js';
+import { isDatabaseKey } from '../../model/root-keys.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, withClient } from '../cluster/connection.js';
@@ -67,13 +68,7 @@ export function registerKeysCommand(program: Command, context: CliContext): void
       let count = 0;
       let complete = true;
       for await (const key of scan) {
-        const atomic = database === undefined ? atomicDatabaseOfRoot(key) : undefined;
-        if (atomic !== undefined) {
-          report.note(
-            `memdb: atomic database ${databaseName(owners, atomic)} is left out; list its keys with ${databaseFlags(owners, atomic)}`,
-          );
-          continue;
-        }
+        if (isOfAll && isDatabaseKey(key)) continue;
         if (count === limit) {
           complete = false;
           break;
@@ -81,6 +76,10 @@ export function registerKeysCommand(program: Command, context: CliContext): void
         report.listItem(asText(key) ?? { keyBase64: Buffer.from(key).toString('base64') }, Buffer.from([...key, 10]));
         if (++count % LINES_BETWEEN_DRAINS === 0) await io.outputDrained();
       }
+      for (const atomic of isOfAll && !prefix ? await atomicDatabasesInUse(client, options.timeout ?? TIMEOUT_MS) : [])
+        report.note(
+          `memdb: atomic database ${databaseName(owners, atomic)} is left out; list its keys with ${databaseFlags(owners, atomic)}`,
+        );
       await endList(context, place, options, count, complete);
     });
   });

@@ -49,7 +49,7 @@ export function registerSpaceCommand(program: Command, context: CliContext): voi
         handle.size(callOptions(options)),
         handle.expiresAt(callOptions(options)),
       ]);
-      if (keys === 0) return reportAbsent(name);
+      if (keys === 0 && expiresAt === undefined) return reportAbsent(name);
       const expiry = expiresAt === undefined ? '' : `, expires ${expiresAt.toISOString()}`;
       report.result(
         { space: name, found: true, keys, bytes, expiresAt: expiresAt?.toISOString() ?? null },
@@ -79,7 +79,7 @@ export function registerSpaceCommand(program: Command, context: CliContext): voi
       withClient(context, options, async (client) => {
         const [handle, call] = [client.space(name), callOptions(options)];
         const { keys, bytes } = await handle.size(call);
-        if (keys === 0) return reportAbsent(name);
+        if (keys === 0 && (await handle.expiresAt(call)) === undefined) return reportAbsent(name);
         await confirm(
           `Drop the space ${quoteText(name)}, with ${sizeText(keys, bytes)}?`,
           options.yes === true,

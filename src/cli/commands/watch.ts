@@ -1,6 +1,5 @@
 import { type CollectionEvent, jsonOfEvent, type MemDbError, type WatchEvent } from '@memdb/client';
 import type { Command } from 'commander';
-import { atomicDatabaseOfRoot } from '../../migrate/key-address.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions } from '../cluster/connection.js';
@@ -73,7 +72,5 @@ function formatWatchEvent({ kind, keyBytes, bytes, collection, expiresAt }: Watc
     part === undefined ? [] : showValue(part, Number.POSITIVE_INFINITY),
   );
   const end = expiresAt === undefined ? [] : [kind === 'delete' ? 'expired' : 'expires', expiresAt.toISOString()];
-  const database = bytes === undefined && keyBytes !== undefined ? atomicDatabaseOfRoot(keyBytes) : undefined;
-  if (database !== undefined) return [kind, `(atomic database ${database})`, ...end].join(' ');
   return [kind, ...shown, ...(collection === undefined ? [] : [`(${collection})`]), ...end].join(' ');
 }

@@ -4,8 +4,9 @@ import { databaseOfBytes, isAtomicDatabase } from '../../model/database-prefix.j
 import { bytesOfEntry, type KeyEntry, type StoreEntry, type StringEntry } from '../entry.js';
 import { addressIn, type KeyAddress } from '../key-address.js';
 import { spaceBytesOf } from '../root-elements.js';
+import { atomicDatabasesInUse } from './databases-in-use.js';
 import { CollectionError } from './key-commands.js';
-import { keyReads, type ReadKey, readString } from './read-key.js';
+import { keyReads, type ReadKey } from './read-key.js';
 import type { ReadOptions } from './read-options.js';
 import { openSpace } from './read-space.js';
 import { pagesOfDatabase } from './scan-database.js';
@@ -105,10 +106,8 @@ async function* pagesToExport(
       for (const scanned of keys) {
         const { key, kind, value, expiresAtMs } = scanned;
         const database = databaseOfBytes(key, 0, key.length);
-        if (database !== (chosen ?? database)) continue;
-        if (isAtomicDatabase(database) && (await readString(client, key, timeoutMs)) === 'collection')
-          yield* pagesOfAtomic(database, '');
-        else if (key.length === 0) page.unread.push({ key });
+        if (database !== (chosen ?? database) || isAtomicDatabase(database)) continue;
+        if (key.length === 0) page.unread.push({ key });
         else if (kind === ScannedKind.string)
           page.strings.push({ kind: 'key', key, value, expiresAtMs: expiresAtMs || undefined });
         else if (kind === ScannedKind.root && spaceBytesOf(value) !== undefined) page.spaces.push(scanned);
@@ -116,5 +115,7 @@ async function* pagesToExport(
       }
       yield page;
     }
+    if (chosen === undefined && prefix === '')
+      for (const database of await atomicDatabasesInUse(client, timeoutMs)) yield* pagesOfAtomic(database, '');
   }
 }

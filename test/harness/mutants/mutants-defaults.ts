@@ -119,8 +119,8 @@ export const DEFAULT_MUTANTS: readonly Mutant[] = [
     why: 'FLUSHDB and FLUSHALL delete the keys of applications.',
     test: 'test/redis/commands/keys/all-keys.sim.test.ts',
     file: 'dist/src/redis/commands/keys/all-keys.js',
-    find: 'window.map(outsideApplications(keys, applications), remove)',
-    replace: 'window.map(keys, remove)',
+    find: 'outsideApplications(keys, applications).filter(',
+    replace: 'keys.filter(',
   },
   {
     name: 'lru-spares-refilled-keys',

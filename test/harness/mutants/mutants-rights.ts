@@ -36,8 +36,8 @@ const PLANTED_IN_RANGES: readonly Mutant[] = [
     name: 'flushall-empties-neighbour',
     why: 'FLUSHALL of a key with its own databases empties one more.',
     file: 'dist/src/redis/commands/keys/all-keys.js',
-    find: 'const flushes = range.databases.map(',
-    replace: 'const flushes = [...range.databases, range.first + range.count].map(',
+    find: 'context.range.databases.map(',
+    replace: '[...context.range.databases, context.range.first + context.range.count].map(',
     also: [
       { file: 'dist/src/model/rights.js', find: 'return this.#databases[database] === 1;', replace: 'return true;' },
     ],

@@ -11,7 +11,7 @@ const LIMIT = 256 * 1024;
 const nameOf = (at: number): string => `k:${createHash('sha512').update(`${at}`).digest('hex').repeat(4)}`;
 const metricOf = ({ cluster }: BackupStage, name: string) => cluster.ports('n1').telemetry.metric(name);
 const warningsOf = ({ cluster }: BackupStage): string =>
-  (nodeStatus(cluster.node('n1')) as { findings: NodeFindings }).findings.warnings.join('\n');
+  (nodeStatus(cluster.node('n1')) as unknown as { findings: NodeFindings }).findings.warnings.join('\n');
 
 for (const store of ['leaderless store', 'Redis'])
   staged(

@@ -108,7 +108,7 @@ async function previewSpace(
     checkedReply,
   );
   const [size = 0, , expiresAtMs = 0] = (facts as RespValue[]).map(Number);
-  if (size === 0 || !isBytes(page)) return undefined;
+  if (size + expiresAtMs === 0 || !isBytes(page)) return undefined;
   const elements = decodeRangePage(page, viewOf(page), 0, page.length).rows.map(({ name }) => ({
     value: name.slice(),
   }));

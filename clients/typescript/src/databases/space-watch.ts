@@ -2,6 +2,7 @@ import { Buffer } from 'node:buffer';
 import {
   byteText,
   Namespace,
+  SpaceCommand,
   textBytes,
   type WatchedVersion,
   type WatchReply,
@@ -77,6 +78,7 @@ export class SpaceWatch {
     await this.#follow(0, send, options);
     const { era } = calls;
     const versions = isFromNow ? await this.#list(prefix, options, endMs) : undefined;
+    if (versions !== undefined) await this.#readExpiry(options);
     this.#era = era;
     this.#reported = versions ?? new Map();
     this.#unread = [];
@@ -93,10 +95,22 @@ export class SpaceWatch {
     // The place in the logs comes first.
     if (this.#outer.token === 'now') await this.#follow(0, send, options);
     const versions = (await this.#list(prefix, options, Number.POSITIVE_INFINITY)) as Versions;
-    const changed = [...versions.keys()].filter((name) => versions.get(name) !== this.#reported.get(name));
+    const hasNewExpiry = await this.#readExpiry(options);
+    const changed = [...versions.keys()].filter(
+      (name) => hasNewExpiry || versions.get(name) !== this.#reported.get(name),
+    );
     const gone = [...this.#reported.keys()].filter((name) => !versions.has(name));
     this.#unread = [...gone, ...changed].map(textBytes);
     this.#isStale = false;
+  }
+
+  /** Returns whether the expiry of the whole space differs from that in a reported event. */
+  async #readExpiry(options: OperationOptions): Promise<boolean> {
+    const { replies } = await this.#root.query([[SpaceCommand.size]], asPartOfCall(options), OF_WATCH);
+    const [, , expiresAtMs = 0] = arrayOf(readNumber)(checkedReply(replies[0]));
+    const isNew = expiresAtMs !== this.#keys.spaceExpiryMs;
+    this.#keys.spaceExpiryMs = expiresAtMs;
+    return isNew;
   }
 
   /** Polls once. After a gap it begins anew, since the listing that follows one scans all keys of the cluster. */

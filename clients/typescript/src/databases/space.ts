@@ -57,7 +57,7 @@ class SpaceHome implements Home {
 }
 
 /**
- * Keys that change together; get one with `db.space(name)`. A space exists while it has a key, and an absent one is empty. A call
+ * Keys that change together; get one with `db.space(name)`. A space exists while it has a key or an expiry, and an absent one is empty. A call
  * of one request is atomic, unlike `deleteRange` and listings. Calls fail with `wrong-type` if the name is that of another value (`docs/reference/spaces.md`).
  */
 export class Space extends AtomicKeys {
@@ -89,7 +89,7 @@ export class Space extends AtomicKeys {
   }
 
   /**
-   * Sets when the whole space expires; later writes keep that time. Returns false if the space is absent, so await its first write.
+   * Sets when the whole space expires; later writes keep that time, also if the space is empty for a while. Returns false if the space is absent, so await its first write.
    *
    * @example await db.space('trial:acme').expire({ ttlMs: 14 * 24 * 60 * 60_000 });
    */
@@ -110,7 +110,7 @@ export class Space extends AtomicKeys {
   }
 
   /**
-   * Deletes all keys in one step, and returns whether there were any. It first waits for this client's earlier calls on the space,
+   * Deletes all keys and the expiry in one step, and returns whether the space existed. It first waits for this client's earlier calls on the space,
    * transactions included, and the later ones wait for it. A later write creates the space anew.
    */
   async drop(options?: OperationOptions): Promise<boolean> {

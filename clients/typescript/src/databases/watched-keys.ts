@@ -1,4 +1,4 @@
-import type { CollectionTypeName, MemDbError, WatchedVersion } from '@memdb/protocol';
+import { type CollectionTypeName, type MemDbError, SpaceCommand, type WatchedVersion } from '@memdb/protocol';
 import { arrayOf, checkedReply, readBytes, readNumber } from '../collections/replies.js';
 import type { OperationOptions } from '../options.js';
 import type { RootKey, Words } from './root-key.js';
@@ -11,6 +11,8 @@ const READS_OF_KEY = ['get', 'type', 'pexpiretime'] as const;
 
 /** Reads the keys that a watch reports. In a space a key's stamp is its version, and in an atomic database that of the database. */
 export class WatchedKeys {
+  /** The expiry of the whole space, as all reads since this was set have found it; NaN if they differ. */
+  spaceExpiryMs = 0;
   readonly #root: RootKey;
   #keysPerRead = KEYS_PER_READ_MAX;
 
@@ -41,14 +43,18 @@ export class WatchedKeys {
   async #read(names: readonly Uint8Array[], options: OperationOptions): Promise<WatchedVersion[]> {
     const commands = names.flatMap((name) => READS_OF_KEY.map((command): Words => [command, name]));
     const { isSpace } = this.#root;
-    if (isSpace) commands.push(['memdb.versions', ...names]);
+    if (isSpace) commands.push([SpaceCommand.size], ['memdb.versions', ...names]);
     const { replies, stamp: ofRoot } = await this.#root.query(commands, options, { keys: () => names, isWrite: false });
     const versions = isSpace ? arrayOf(readNumber)(checkedReply(replies.at(-1))) : undefined;
+    const [, , ofSpaceMs = 0] = isSpace ? arrayOf(readNumber)(checkedReply(replies.at(-2))) : [];
+    if (ofSpaceMs !== this.spaceExpiryMs) this.spaceExpiryMs = Number.NaN;
     return names.map((key, index) => {
       const stamp = versions === undefined ? ofRoot : { counter: versions[index] ?? 0, node: 0 };
       const [value, typeReply, expiry] = replies.slice(index * READS_OF_KEY.length, (index + 1) * READS_OF_KEY.length);
       const type = (checkedReply(typeReply) as { readonly status: string }).status;
-      const version = { key, stamp, value: undefined, expiresAtMs: Math.max(0, readNumber(checkedReply(expiry))) };
+      const ownMs = Math.max(0, readNumber(checkedReply(expiry)));
+      const expiresAtMs = type === 'none' ? 0 : Math.min(ownMs || ofSpaceMs, ofSpaceMs || ownMs);
+      const version = { key, stamp, value: undefined, expiresAtMs };
       if (type === 'string') return { ...version, value: readBytes(checkedReply(value)) };
       return type === 'none' ? version : { ...version, collection: type as CollectionTypeName };
     });

@@ -86,7 +86,7 @@ async function factsOfSpace(client: Client, name: Uint8Array, options?: Operatio
   const [reply] = await runOnKey(client, { database: 0, space: name, name }, [[SpaceCommand.size]], false, options);
   const [elements = 0, bytes = 0, expiresAtMs = 0] = (reply as RespValue[]).map(Number);
   const expiresAt = expiresAtMs > 0 ? new Date(expiresAtMs).toISOString() : null;
-  return elements === 0 ? [] : [{ ...shownKeyOf(0, name), type: 'space', bytes, elements, expiresAt }];
+  return elements + expiresAtMs === 0 ? [] : [{ ...shownKeyOf(0, name), type: 'space', bytes, elements, expiresAt }];
 }
 
 function factsOf({ database, name }: KeyPlace, replies: readonly (RespValue | MemDbError)[]): KeyFacts[] {

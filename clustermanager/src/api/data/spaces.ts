@@ -2,7 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { describeSpace, expireSpace, listSpaces } from '../../data/spaces.js';
 import { strictObjectSchema } from '../../requests/exact-schema.js';
-import { ApiError } from '../../requests/problem.js';
+import { ApiError, badRequest } from '../../requests/problem.js';
 import { keyParameter, keyQuery } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
@@ -84,7 +84,7 @@ export function registerSpaces(api: Api, context: DataContext): void {
   api.openapi(sizeRoute, async (request) => {
     const name = keyOf({ key: request.req.valid('param').name }, request.req.valid('query'));
     const { keys, bytes, expiresAt } = await describeSpace(context, request.get('principal'), name);
-    if (keys === 0) throw noSuchSpace();
+    if (keys === 0 && expiresAt === undefined) throw noSuchSpace();
     return request.json({ keys, bytes, expiresAt: expiresAt?.toISOString() ?? null }, 200, NO_STORE_HEADERS);
   });
 
@@ -97,6 +97,8 @@ export function registerSpaces(api: Api, context: DataContext): void {
 
   api.openapi(route({ ...expireRoute, middleware: limitJson(context) }), async (request) => {
     const name = keyOf({ key: request.req.valid('param').name }, request.req.valid('query'));
+    if ((await request.req.text()).trim() === '')
+      throw badRequest('The body has the expiry, such as {"ttl":"1h"}. To remove the expiry, send {}.');
     const expiry = parseExpiry(request.req.valid('json'));
     if (!(await expireSpace(context, request.get('principal'), name, expiry))) throw noSuchSpace();
     return noContent() as never;
@@ -104,5 +106,5 @@ export function registerSpaces(api: Api, context: DataContext): void {
 }
 
 function noSuchSpace(): ApiError {
-  return new ApiError(404, 'no-such-key', 'There is no such space: it has no key.');
+  return new ApiError(404, 'no-such-key', 'There is no such space: it has neither a key nor an expiry.');
 }

@@ -12,6 +12,7 @@ import { STRING_TYPE } from '../../../collections/entry.js';
 import { Space } from '../../../collections/space.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../../model/database-prefix.js';
 import { FLUSH } from '../../../model/key-events.js';
+import { allRootKeys, isDatabaseKey } from '../../../model/root-keys.js';
 import { ReplyList } from '../collections/reply-list.js';
 import { type Arguments, numberOf, OptionReader, optionOf, syntaxError } from '../core/arguments.js';
 import { type Command, command, described, type RowOptions } from '../core/command.js';
@@ -45,6 +46,9 @@ const EXACT_COUNT_RECORDS_MAX = 100_000;
 const SCAN_COUNT_MAX = 10_000;
 /** The steps for matching a name and judging the right to it. */
 const NAME_COST = 100;
+
+/** The keys that store the atomic databases. */
+const ATOMIC_KEYS: readonly string[] = allRootKeys(0).map(({ key }) => byteText(key));
 
 interface ScanRequest {
   readonly cursor: number;
@@ -160,18 +164,25 @@ async function flush(name: 'FLUSHDB' | 'FLUSHALL', args: Arguments, context: Com
   context.onFlush(name);
   if (name === 'FLUSHDB' && isAtomicDatabase(context.selected))
     return executeOne(context.database, '', ['flushdb'], true);
-  if (name === 'FLUSHALL' && !context.range.isAll) return flushRange(context);
+  if (name === 'FLUSHALL' && !context.range.isAll)
+    return flushAtomic(
+      context.range.databases.map((one) => byteText(databaseKeyPrefix(one))),
+      context,
+    );
   const database = name === 'FLUSHALL' ? context.allDatabases() : context.database;
   const window = new KeyConcurrencyLimiter();
-  const remove = async (key: string): Promise<void> => {
-    // Deleting its root would abort each WATCH of an absent key in the selected atomic database.
-    const isOwnRoot = isAtomicDatabase(context.selected) && key === byteText(databaseKeyPrefix(context.selected));
-    const reply = isOwnRoot ? plainReply(await executeOne(context.database, '', ['flushdb'], true)) : undefined;
-    if (reply === undefined || reply instanceof RedisError) await deleteAnyKey(database, key);
-  };
   const applications = name === 'FLUSHALL' || context.selected === 0 ? await context.applications() : [];
-  for await (const keys of database.pages('')) await window.map(outsideApplications(keys, applications), remove);
-  return OK;
+  for await (const keys of database.pages('')) {
+    const removed = outsideApplications(keys, applications).filter((key) => !isDatabaseKey(textBytes(key)));
+    await window.map(removed, (key) => deleteAnyKey(database, key));
+  }
+  if (name === 'FLUSHDB') return OK;
+  const roots = outsideApplications(ATOMIC_KEYS, applications);
+  const isInUse = await window.map(roots, (key) => database.has(key));
+  return flushAtomic(
+    roots.filter((_, at) => isInUse[at]),
+    context,
+  );
 }
 
 /** A space refuses its deletion, and is dropped. A held lock refuses both, and stays. */
@@ -202,11 +213,13 @@ export function outsideApplications(
   });
 }
 
-/** Empties each atomic database of the sender in a step of its own. It ends after all of them, also if one has failed. */
-async function flushRange({ range, selected, database, allDatabases }: CommandContext): Promise<Reply> {
-  const flushes = range.databases.map((one) =>
-    executeOne(one === selected ? database : allDatabases(), byteText(databaseKeyPrefix(one)), ['flushdb'], true),
-  );
+/** Empties the atomic databases with these keys, each in a step of its own. It ends after all of them, also if one has failed. */
+async function flushAtomic(
+  keys: readonly string[],
+  { selected, database, allDatabases }: CommandContext,
+): Promise<Reply> {
+  const own = byteText(databaseKeyPrefix(selected));
+  const flushes = keys.map((key) => executeOne(key === own ? database : allDatabases(), key, ['flushdb'], true));
   await Promise.allSettled(flushes);
   return (await Promise.all(flushes)).map(plainReply).find((reply) => reply instanceof RedisError) ?? OK;
 }
@@ -292,6 +305,7 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = described(USAGE, [
   ),
   flushCommand('FLUSHDB', {
     run: (keys, args) => {
+      if (keys.atomic instanceof Space) throw new RedisError('ERR a space has no FLUSHDB; drop it');
       checkFlushMode(args);
       atomicOf(keys).clear();
       return OK;

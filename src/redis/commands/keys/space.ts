@@ -17,14 +17,13 @@ function spaceOf({ atomic }: KeySpace): Space {
 
 function size(keys: KeySpace): Reply {
   const space = spaceOf(keys);
-  const count = space.size;
-  return count === 0 ? [0, 0, 0] : [count, space.bytes, space.expiresAtMs];
+  return space.exists ? [space.size, space.bytes, space.expiresAtMs] : [0, 0, 0];
 }
 
 function expire(keys: KeySpace, words: Arguments): Reply {
   const space = spaceOf(keys);
   const expiresAtMs = parseExpiryWords(words, keys.nowMs, SpaceCommand.expire);
-  if (space.size === 0) return 0;
+  if (!space.exists) return 0;
   if (expiresAtMs !== 0 && expiresAtMs <= keys.nowMs) space.clear();
   else space.expire(expiresAtMs);
   return 1;
@@ -34,9 +33,9 @@ function expire(keys: KeySpace, words: Arguments): Reply {
 function drop(keys: KeySpace): Reply {
   if (keys.atomic === undefined) return Number(keys.typeOf('') === CollectionType.space && keys.delete(''));
   const space = spaceOf(keys);
-  const hadKeys = space.size !== 0;
+  const { exists } = space;
   space.clear();
-  return Number(hadKeys);
+  return Number(exists);
 }
 
 export const SPACE_COMMANDS: readonly Command[] = [

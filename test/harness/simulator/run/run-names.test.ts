@@ -16,7 +16,7 @@ test('the name of a simulated run chooses its load, its topology and its formats
     formats: { first: 9, upgrades: true },
   });
   t.deepEqual(askedBy('process-moves-inside'), { ...drawn, load: 'process-moves', isInside: true });
-  for (const name of ['reddis', 'redis-format7', 'redis-zones-moves', 'redis-upgrade9', 'toString'])
+  for (const name of ['reddis', 'redis-format7', 'redis-zones-moves', 'redis-upgrade10', 'toString'])
     t.is(askedBy(name), undefined, name);
 });
 

@@ -1,5 +1,5 @@
 import { MemDbError, type Space, type Transaction } from '@memdb/client';
-import { keyHash, textBytes, viewOf } from '@memdb/protocol';
+import { capabilitiesOf, keyHash, textBytes, viewOf } from '@memdb/protocol';
 import type { BrokenPromises } from '../../checks/broken-promise.js';
 import { checkSpaces, nodesWithRecordOf, SeenVersions } from '../../checks/check-spaces.js';
 import { checkLinearizable, type Operation } from '../../checks/linearizability.js';
@@ -62,6 +62,8 @@ export class SpaceBooks {
   readonly #states: Map<string | undefined, State> = new Map([[undefined, EMPTY]]);
   /** Spaces whose keys all expire soon. */
   readonly #brief: string[] = [];
+  /** Spaces that have got an expiry, and have then lost their only key. */
+  readonly #guests: string[] = [];
   #moments = 0;
 
   /** The names of its spaces begin with `prefix`. Its clients must have no `keyPrefix`. */
@@ -114,7 +116,7 @@ export class SpaceBooks {
       ...Array(5).fill(this.#transfer),
       ...[this.#read, this.#read, this.#page, this.#readVersion, this.#readVersion, this.#overwrite],
       ...(book.isMortal ? [this.#end, this.#end] : []),
-      random.pick([this.#read, this.#writeBriefly]),
+      random.pick([this.#read, this.#writeBriefly, this.#emptyGuest]),
     ];
     await random.pick(kinds).call(this, caller, book);
   }
@@ -288,11 +290,23 @@ export class SpaceBooks {
     }
   }
 
+  async #emptyGuest(caller: Caller): Promise<void> {
+    const name = this.#newName('guest');
+    const space = caller.db.space(name);
+    if (!capabilitiesOf(caller.db.topology?.format ?? 0).emptySpaces) return;
+    if ((await caller.count(space.set('cart', 'tea'))) instanceof MemDbError) return;
+    if ((await caller.count(space.expire({ ttlMs: YEAR_MS }))) === true) this.#guests.push(name);
+    await caller.count(space.delete('cart'));
+  }
+
   /** Call when no call is under way, and a majority serves each key. */
   async judge(caller: Caller): Promise<void> {
     const { cluster, broken, options } = this.#context;
     await Promise.all(this.#books.map((book) => this.#judgeBook(caller, book)));
     await this.#readAbsent(caller);
+    for (const name of this.#guests)
+      if ((await caller.db.space(name).expiresAt(AT_REST)) === undefined)
+        broken.add('an empty space has lost its expiry', name);
     // A clock that was ahead has given late expiries.
     const brief = options.movesClocks ? [] : this.#brief;
     const lingering = (): string | undefined => {
