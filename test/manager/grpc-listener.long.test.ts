@@ -19,6 +19,7 @@ import {
   BATCH_OPERATIONS_MAX,
   BUDGET_BYTES_MAX,
   CALL_TIMEOUT_MS_MAX,
+  DRAIN_REQUESTS_MS,
   KEEP_ALIVE_MS,
 } from '@memdb/clustermanager/parts/limits.js';
 import { ErrorCode, type ErrorCodeName } from '@memdb/protocol';
@@ -120,7 +121,7 @@ test('gRPC requests have the same size limits as HTTP requests', async (t) => {
   t.is((await failureOf(db.getMany({ keys }))).code, Code.InvalidArgument);
   await db.set({ key, value: new Uint8Array(VALUE_BYTES_MAX) });
   const tooLong = await failureOf(db.set({ key, value: new Uint8Array(4 * VALUE_BYTES_MAX) }));
-  t.deepEqual([tooLong.code, tooLong.failure.code], [Code.InvalidArgument, 'body-too-large']);
+  t.deepEqual([tooLong.code, tooLong.failure.code], [Code.ResourceExhausted, 'body-too-large']);
 });
 
 test('gRPC and HTTP share one memory budget for large values', async (t) => {
@@ -224,13 +225,50 @@ test('plain gRPC refuses a malformed request, and runs none that was cancelled b
   const cancelled = begin();
   cancelled.write(Buffer.from([...whole.slice(0, -1), 99]));
   const [compressed, malformed] = [[1, ...whole.slice(1)], whole.with(6, 9)];
-  for (const body of [[], whole.slice(0, -1), [...whole, ...whole], compressed, malformed])
-    t.is(await statusOf(body), Code.InvalidArgument, `${body}`);
+  // Each of these methods has another way through the manager.
+  for (const method of ['Set', 'GetMany', 'Watch']) {
+    const path = { ':path': `/memdb.v1.KeyValue/${method}` };
+    for (const body of [[], [...whole, ...whole]])
+      t.is(await statusOf(body, path), Code.Unimplemented, `${method} ${body}`);
+    for (const body of [[0, 0], whole.slice(0, -1), compressed, malformed])
+      t.is(await statusOf(body, path), Code.Internal, `${method} ${body}`);
+  }
+  t.is(await statusOf(whole, { 'grpc-timeout': '0n' }), Code.DeadlineExceeded);
   t.is(await statusOf(whole, { 'grpc-timeout': 'soon' }), Code.InvalidArgument);
   cancelled.destroy(new Error('cancelled'));
   t.is(await statusOf(whole), 0);
+  const closingAtMs = performance.now();
   await listener.close();
+  t.true(performance.now() - closingAtMs < DRAIN_REQUESTS_MS, 'the cancelled call is not waited for');
   t.deepEqual(stored, ['k']);
+});
+
+test('a call that outlasts its deadline says so, and the messages of all calls keep their punctuation', async (t) => {
+  const refusal = new MemDbError('unavailable', 'Too few, 50 %; né', { outcome: 'not-applied' });
+  let tookMs = 0;
+  const refuse = (): never => {
+    app.nowMs += tookMs;
+    throw refusal;
+  };
+  const { app, port } = await grpcServer(t, { set: refuse, watch: refuse });
+  const session = connect(`http://127.0.0.1:${port}`);
+  t.teardown(() => session.destroy());
+  const trailersOf = async (method: string) => {
+    const headers = { ':method': 'POST', ':path': `/memdb.v1.KeyValue/${method}`, 'content-type': 'application/grpc' };
+    const stream = session.request({ ...headers, authorization: `Bearer ${DATA_TOKEN}`, 'grpc-timeout': '20S' });
+    return (await once(stream.end(Buffer.from([0, 0, 0, 0, 3, 10, 1, 107])).resume(), 'trailers'))[0];
+  };
+  for (const method of ['Set', 'Watch']) {
+    const trailers = await trailersOf(method);
+    t.is(Number(trailers['grpc-status']), Code.Unavailable, method);
+    // This is how @grpc/grpc-js reads it.
+    t.is(decodeURI(trailers['grpc-message']), refusal.message, method);
+  }
+  tookMs = 20_000;
+  const { code, failure } = await failureOf(
+    createClient(KeyValue, transportTo(port)).set({ key }, { timeoutMs: 20_000 }),
+  );
+  t.deepEqual([code, failure.outcome], [Code.DeadlineExceeded, Outcome.NOT_APPLIED]);
 });
 
 test('the gRPC port with TLS serves all protocols over HTTP/2 and 1.1, and reloads its certificate', async (t) => {

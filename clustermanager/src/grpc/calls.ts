@@ -1,16 +1,17 @@
 import {
+  Code,
   type ConnectRouterOptions,
   createConnectRouter,
   createContextValues,
   type Interceptor,
 } from '@connectrpc/connect';
-import type { UniversalHandler } from '@connectrpc/connect/protocol';
+import type { UniversalHandler, UniversalServerResponse } from '@connectrpc/connect/protocol';
 import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX } from '../limits.js';
 import type { Call, CallRequest } from '../platform/exchange.js';
 import { callerKey } from './caller.js';
 import { limitDeadline } from './deadline.js';
-import { toGrpcError } from './failures.js';
+import { pastDeadline, toGrpcError, withReadableMessage } from './failures.js';
 import { Health } from './generated/grpc/health/v1/health_pb.js';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.js';
 import { KeyValue } from './generated/memdb_pb.js';
@@ -33,9 +34,9 @@ export function createCalls(
   router.service(KeyValue, keyValueService(context));
   const calls = new Map<string, Call>();
   const add = ({ requestPath, method }: UniversalHandler, call: Call, path = requestPath): void => {
-    calls.set(path, (request, exchange) => {
+    calls.set(path, async (request, exchange) => {
       limitDeadline(request.header, method.methodKind === 'unary');
-      return call(request, exchange);
+      return withReadableTrailer(await call(request, exchange));
     });
   };
   for (const handler of router.handlers) add(handler, withIntake(handler, context));
@@ -49,6 +50,17 @@ export function createCalls(
     if (handler.service === ServerReflection) add(handler, call, handler.requestPath.replace('.v1.', '.v1alpha.'));
   }
   return calls;
+}
+
+/** Connect sets the status in the trailer while it writes the body. */
+function withReadableTrailer(response: UniversalServerResponse): UniversalServerResponse {
+  const { body, trailer } = response;
+  if (body === undefined || trailer === undefined) return response;
+  async function* pieces(source: AsyncIterable<Uint8Array>, status: Headers): AsyncGenerator<Uint8Array> {
+    yield* source;
+    withReadableMessage(status);
+  }
+  return { ...response, body: pieces(body, trailer) };
 }
 
 /** Wraps a streaming handler that needs no token, to limit how many such streams are open at once. */
@@ -92,5 +104,6 @@ function withIntake(handler: UniversalHandler, context: DataContext): Call {
 
 const mapErrors: Interceptor = (next) => (request) =>
   next(request).catch((error: unknown) => {
-    throw toGrpcError(error);
+    const isLate = request.signal.reason?.code === Code.DeadlineExceeded;
+    throw isLate ? pastDeadline(toGrpcError(error)) : toGrpcError(error);
   });

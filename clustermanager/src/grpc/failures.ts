@@ -1,7 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
-import { dataProblemOf, type Problem } from '../requests/problem.js';
+import { badRequest, dataProblemOf, type Problem } from '../requests/problem.js';
 import { type Failure, FailureSchema, Outcome } from './generated/memdb_pb.js';
+
+type OutgoingDetails = ConstructorParameters<typeof ConnectError>[3];
 
 /** The gRPC code for each HTTP status. Many clients retry `Unavailable`, so it must mean that nothing was applied. */
 const GRPC_CODE_BY_HTTP_STATUS: Readonly<Record<number, Code>> = {
@@ -13,7 +15,30 @@ const GRPC_CODE_BY_HTTP_STATUS: Readonly<Record<number, Code>> = {
   422: Code.InvalidArgument,
   501: Code.Unimplemented,
   503: Code.Unavailable,
+  504: Code.DeadlineExceeded,
 };
+
+/** A request that is no well-formed call. gRPC's table of status codes has one for each such fault. */
+export function framingError(code: Code.Unimplemented | Code.Internal, message: string): ConnectError {
+  return withFailure(code, dataProblemOf(badRequest(message)).problem);
+}
+
+export function unparsableError(): ConnectError {
+  return framingError(Code.Internal, 'The message is malformed.');
+}
+
+/** The error of a call whose deadline has passed. `Unavailable` would invite a retry, for which no time is left. */
+export function pastDeadline(error: ConnectError): ConnectError {
+  if (error.code !== Code.Unavailable) return error;
+  return new ConnectError(error.rawMessage, Code.DeadlineExceeded, undefined, error.details as OutgoingDetails);
+}
+
+/** Escapes no punctuation in `grpc-message`, since `@grpc/grpc-js` would show `;` and `,` as their escapes. */
+export function withReadableMessage(trailers: Headers): Headers {
+  const message = trailers.get('grpc-message');
+  if (message !== null) trailers.set('grpc-message', encodeURI(decodeURIComponent(message)));
+  return trailers;
+}
 
 /** Converts any error into a gRPC error with the matching status code. */
 export function toGrpcError(error: unknown): ConnectError {
@@ -21,8 +46,13 @@ export function toGrpcError(error: unknown): ConnectError {
 }
 
 export function problemToGrpcError(problem: Problem): ConnectError {
-  const isUnknown = problem.outcome === 'unknown' && problem.code !== 'internal';
-  const code = isUnknown ? Code.DeadlineExceeded : (GRPC_CODE_BY_HTTP_STATUS[problem.status] ?? Code.Internal);
+  if (problem.code === 'internal') return withFailure(Code.Internal, problem);
+  if (problem.outcome === 'unknown') return withFailure(Code.DeadlineExceeded, problem);
+  if (problem.code === 'body-too-large') return withFailure(Code.ResourceExhausted, problem);
+  return withFailure(GRPC_CODE_BY_HTTP_STATUS[problem.status] ?? Code.Internal, problem);
+}
+
+function withFailure(code: Code, problem: Problem): ConnectError {
   return new ConnectError(problem.detail, code, undefined, [{ desc: FailureSchema, value: failureOf(problem) }]);
 }
 

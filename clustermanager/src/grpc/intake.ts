@@ -6,9 +6,11 @@ import { BODY_BYTES_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
 import type { CallRequest } from '../platform/exchange.js';
 import { throwTruncatedBody } from '../requests/problem.js';
 import type { Caller } from './caller.js';
-import { checkBatchBody } from './messages.js';
+import { checkBatch, onlyMessageOf } from './messages.js';
 
-export type Intake = (request: CallRequest) => Promise<{ readonly caller: Caller; readonly body: Buffer }>;
+export type Intake = (
+  request: CallRequest,
+) => Promise<{ readonly caller: Caller; readonly body: Buffer; readonly message: Buffer }>;
 
 /** Authenticates the calls of a method, in any protocol, and reads their bodies within the limits. Hot path. */
 export function intakeOf({ input, methodKind }: DescMethod, context: DataContext): Intake {
@@ -27,10 +29,11 @@ export function intakeOf({ input, methodKind }: DescMethod, context: DataContext
     });
     if (!isWhole) throwTruncatedBody();
     const body = Buffer.concat(pieces.splice(0));
-    if (isBatch) checkBatchBody(body, contentType, input);
+    const message = onlyMessageOf(body, contentType);
+    if (isBatch) checkBatch(message, contentType, input);
     // A watch lives long. If it kept the few bytes of its request, it would be the oldest holder and evicted first.
     if (methodKind === 'server_streaming' && bytes < RESERVATION_BYTES_MIN && exchange !== undefined)
       context.budget.release(exchange);
-    return { caller: { principal, token: bearerToken(authorization), exchange }, body };
+    return { caller: { principal, token: bearerToken(authorization), exchange }, body, message };
   };
 }

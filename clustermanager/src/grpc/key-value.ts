@@ -17,7 +17,7 @@ import { BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import type { RequestedExpiry } from '../requests/expiry.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
 import { senderOf } from '../requests/idempotency.js';
-import { badRequest, batchProblemOf, dataProblemOf, type Problem } from '../requests/problem.js';
+import { ApiError, badRequest, batchProblemOf, dataProblemOf, type Problem } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { type CallContext, callerKey, principalOfCall } from './caller.js';
 import { failureOf, problemToGrpcError } from './failures.js';
@@ -295,10 +295,12 @@ function requestedExpiryOf({ ttl, expiresAt }: Pick<SetRequest, 'ttl' | 'expires
   return { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
 }
 
-/** The caller's deadline, as a timeout for the operation. */
+/** The caller's deadline, as a timeout for the operation. Throws ApiError if it has passed. */
 function timeoutOf(call: CallContext): OperationOptions {
   const leftMs = call.timeoutMs();
-  return leftMs === undefined ? {} : { timeoutMs: Math.max(1, Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX)) };
+  if (leftMs === undefined) return {};
+  if (leftMs <= 0) throw new ApiError(504, 'timeout', 'The deadline had passed before the call began.');
+  return { timeoutMs: Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX) };
 }
 
 const LEVELS: Readonly<Record<number, ConsistencyLevel>> = {

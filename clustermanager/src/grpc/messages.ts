@@ -1,15 +1,17 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
+import { Code } from '@connectrpc/connect';
 import { BATCH_OPERATIONS_MAX } from '../limits.js';
 import { JSON_LIMITS, readJson } from '../requests/json-text.js';
 import { badRequest } from '../requests/problem.js';
-import { toGrpcError } from './failures.js';
+import { framingError, toGrpcError, unparsableError } from './failures.js';
 import { normalizeJsonTimeField } from './times.js';
 
 // Validates requests before Connect decodes them, since decoding can inflate short entries a hundredfold.
 
 /** Size of the prefix (a flag byte and a length) before each message, in all protocols except unary Connect. */
 export const ENVELOPE_BYTES = 5;
+const WITHOUT_ENVELOPE = /^application\/(?:proto|json)/i;
 /** Unknown fields are skipped, since each would be kept as an object. */
 export const READ_OPTIONS = { readUnknownFields: false };
 
@@ -37,16 +39,19 @@ function normalizeTimes(json: unknown): boolean {
   return isChanged;
 }
 
-/** Throws ApiError if the body of a GetMany or SetMany has too many entries. `readJson` counts those in JSON. */
-export function checkBatchBody(body: Uint8Array, contentType: string, schema: DescMessage): void {
+/** The message in the body of a call. Throws ConnectError unless there is exactly one, whole and without compression. Hot path. */
+export function onlyMessageOf(body: Buffer, contentType: string): Buffer {
+  if (WITHOUT_ENVELOPE.test(contentType)) return body;
+  const end = body.length < ENVELOPE_BYTES ? ENVELOPE_BYTES : ENVELOPE_BYTES + body.readUInt32BE(1);
+  if (body.length === 0 || body.length > end) throw framingError(Code.Unimplemented, 'This call takes one message.');
+  if (body.length < end) throw framingError(Code.Internal, 'The message is cut short.');
+  if (body[0] !== 0) throw framingError(Code.Internal, 'The message has a flag, and the call names no compression.');
+  return body.subarray(ENVELOPE_BYTES);
+}
+
+/** Throws if the message of a GetMany or SetMany has too many entries. `readJson` counts those in JSON. */
+export function checkBatch(message: Uint8Array, contentType: string, schema: DescMessage): void {
   if (/^application\/(?:[\w-]+\+)?json/i.test(contentType)) return;
-  let message = body;
-  if (!/^application\/proto/i.test(contentType) && body.length >= ENVELOPE_BYTES) {
-    message = body.subarray(ENVELOPE_BYTES);
-    // Connect decodes a second message before it refuses it.
-    const length = new DataView(body.buffer, body.byteOffset).getUint32(1);
-    if (message.length > length) throw badRequest('This call takes one message.');
-  }
   if (countBatchEntries(message, schema) > BATCH_OPERATIONS_MAX)
     throw badRequest(`A call has at most ${BATCH_OPERATIONS_MAX} keys.`);
 }
@@ -68,7 +73,7 @@ function countBatchEntries(message: Uint8Array, { fields }: DescMessage): number
       reader.skip(declared === undefined ? wireType : isEntry ? WireType.LengthDelimited : WireType.Varint, field);
     }
   } catch {
-    throw badRequest('The message is malformed.');
+    throw unparsableError();
   }
   return entries;
 }

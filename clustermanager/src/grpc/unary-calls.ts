@@ -3,9 +3,8 @@ import { createContextValues } from '@connectrpc/connect';
 import { parseTimeout, setTrailerStatus } from '@connectrpc/connect/protocol-grpc';
 import type { DataContext } from '../data/data-context.js';
 import type { UnaryCall } from '../platform/exchange.js';
-import { badRequest } from '../requests/problem.js';
 import { type CallContext, callerKey } from './caller.js';
-import { toGrpcError } from './failures.js';
+import { pastDeadline, toGrpcError, unparsableError, withReadableMessage } from './failures.js';
 import { KeyValue } from './generated/memdb_pb.js';
 import { intakeOf } from './intake.js';
 import { keyValueService } from './key-value.js';
@@ -36,33 +35,35 @@ function unaryCall(method: DescMethod, run: Method, context: DataContext): Unary
   const { world } = context;
   const intake = intakeOf(method, context);
   return async (request, timeout) => {
+    let endMs: number | undefined;
     try {
       const { timeoutMs, error } = parseTimeout(timeout ?? null, Number.POSITIVE_INFINITY);
       if (error !== undefined) throw error;
-      const endMs = timeoutMs === undefined ? undefined : world.monotonicMs() + timeoutMs;
-      const { caller, body } = await intake(request);
+      endMs = timeoutMs === undefined ? undefined : world.monotonicMs() + timeoutMs;
+      const { caller, message: asked } = await intake(request);
       const call: CallContext = {
         values: createContextValues().set(callerKey, caller),
         timeoutMs: () => (endMs === undefined ? undefined : endMs - world.monotonicMs()),
       };
-      const message = toBinary(output, create(output, await run(decode(method, body), call)));
+      const message = toBinary(output, create(output, await run(decode(method, asked), call)));
       const reply = Buffer.allocUnsafe(ENVELOPE_BYTES + message.length);
       reply[0] = 0;
       reply.writeUInt32BE(message.length, 1);
       reply.set(message, ENVELOPE_BYTES);
       return { reply, trailers: SUCCESS };
     } catch (error) {
-      return { reply: undefined, trailers: Object.fromEntries(setTrailerStatus(new Headers(), toGrpcError(error))) };
+      // The operation's own timer counts whole milliseconds.
+      const isLate = endMs !== undefined && endMs - world.monotonicMs() < 1;
+      const status = setTrailerStatus(new Headers(), isLate ? pastDeadline(toGrpcError(error)) : toGrpcError(error));
+      return { reply: undefined, trailers: Object.fromEntries(withReadableMessage(status)) };
     }
   };
 }
 
-function decode({ input }: DescMethod, body: Buffer): unknown {
-  if (body.length < ENVELOPE_BYTES || body[0] !== 0 || body.readUInt32BE(1) !== body.length - ENVELOPE_BYTES)
-    throw badRequest('This call takes one whole message, without compression.');
+function decode({ input }: DescMethod, message: Buffer): unknown {
   try {
-    return fromBinary(input, body.subarray(ENVELOPE_BYTES), READ_OPTIONS);
+    return fromBinary(input, message, READ_OPTIONS);
   } catch {
-    throw badRequest('The message is malformed.');
+    throw unparsableError();
   }
 }

@@ -181,8 +181,9 @@ function readBody(request: Http2ServerRequest, take: (piece: Uint8Array) => void
         reject(error);
       }
     };
-    // The body also ends when its stream is reset.
     request.on('data', onData).on('end', () => resolve(!request.aborted));
+    // A stream that is reset may close without an end of its body.
+    request.on('close', () => resolve(false));
   });
 }
 
