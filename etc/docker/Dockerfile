@@ -12,7 +12,7 @@ VOLUME /var/lib/memdb
 # 6379: for clients of Redis, with MEMDB_REDIS_LISTEN=0.0.0.0:6379.
 # 26379: Sentinel, with MEMDB_REDIS_SENTINEL_LISTEN=0.0.0.0:26379. 8080: the command `manager`.
 EXPOSE 10000 10100 6379 26379 8080
-HEALTHCHECK --start-period=60s CMD ["node", "-e", "fetch('http://127.0.0.1:10100/livez').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
+HEALTHCHECK --start-period=60s CMD ["memdb", "probe"]
 
 # No key is in the image: auth.keys_file, /etc/memdb/keys.toml, is mounted.
 ENTRYPOINT ["memdb"]

@@ -66,13 +66,11 @@ services:
   node2:
     <<: *node
     environment: { <<: *cluster, MEMDB_NODE_LISTEN: '0.0.0.0:10001', MEMDB_NODE_ADVERTISE: '127.0.0.1:10001', MEMDB_NODE_HTTP: '127.0.0.1:10101', MEMDB_NODE_HOST: node2 }
-    healthcheck: { disable: true }
     volumes: ['keys:/etc/memdb:ro', 'node2:/var/lib/memdb']
 
   node3:
     <<: *node
     environment: { <<: *cluster, MEMDB_NODE_LISTEN: '0.0.0.0:10002', MEMDB_NODE_ADVERTISE: '127.0.0.1:10002', MEMDB_NODE_HTTP: '127.0.0.1:10102', MEMDB_NODE_HOST: node3 }
-    healthcheck: { disable: true }
     volumes: ['keys:/etc/memdb:ro', 'node3:/var/lib/memdb']
 
   # Dashboard, REST API and data over HTTP on 8080, gRPC on 8081.
@@ -80,8 +78,6 @@ services:
     <<: *node
     command: [manager]
     environment: { <<: *cluster, MEMDB_MANAGER_LISTEN: '0.0.0.0:8080', MEMDB_MANAGER_GRPC_LISTEN: '0.0.0.0:8081' }
-    healthcheck:
-      test: [CMD, node, -e, "fetch('http://127.0.0.1:8080/readyz').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
     volumes: ['keys:/etc/memdb:ro']
 
 volumes: { keys: {}, node1: {}, node2: {}, node3: {} }

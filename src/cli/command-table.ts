@@ -12,6 +12,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['install', async () => (await import('./commands/install.js')).registerInstall],
   ['server', async () => (await import('./commands/server.js')).serverCommand(runServer)],
   ['manager', async () => (await import('./commands/manager.js')).registerManager],
+  ['probe', async () => (await import('./commands/probe.js')).registerProbe],
   ['keygen', async () => (await import('./commands/keygen.js')).registerKeygen],
   ['app', async () => (await import('./commands/app.js')).registerApp],
   ['redis-url', async () => (await import('./commands/redis-url.js')).registerRedisUrl],

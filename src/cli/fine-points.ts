@@ -28,6 +28,9 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
 
     Nothing is installed on a machine that lacks the IP address of the folder, or that holds the data of another
     cluster.`,
+  probe: `
+    It is the HEALTHCHECK of the image. It takes the address and the use of TLS from the settings, including those in
+    the command line of the container's first process. It asks /livez, and does not check the certificate.`,
   'app create': `
     The name shop is refused if keys or counters begin with shop:, or if an access key with rights is named so or is
     given that prefix to write. The command chooses only databases that have no keys and no settings, and that the

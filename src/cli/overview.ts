@@ -39,6 +39,7 @@ export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> =
   },
   'See what is going on': {
     status: 'say whether all is well',
+    probe: "check a container's health",
     nodes: 'list the nodes',
     databases: 'list the Redis databases',
     usage: 'show what takes the memory',

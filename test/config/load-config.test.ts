@@ -160,6 +160,10 @@ test('by default max_memory fits the container, or the part of the machine that 
   t.is(MiBOf({}, { MEMDB_NODE_PROCESSES: '2' }), 2676);
   t.is(MiBOf({ memoryLimitBytes: GiB }), 426);
   t.is(MiBOf({ memoryLimitBytes: GiB / 4 }), 64);
+  const three = { MEMDB_CLUSTER_SEEDS: '127.0.0.1:10000,127.0.0.1:10001,127.0.0.1:10002' };
+  t.is(MiBOf({ memoryLimitBytes: GiB, isMemoryLimitOwn: true }, three), 426);
+  t.is(MiBOf({ memoryLimitBytes: 3 * GiB, isMemoryLimitOwn: false }, three), 426);
+  t.is(MiBOf({ memoryLimitBytes: 3 * GiB, isMemoryLimitOwn: true }, three), 717, 'they still share the machine');
   t.is(MiBOf({ memoryBytes: 64 * GiB }), 16_384);
   t.is(MiBOf({}, { MEMDB_STORAGE_MAX_MEMORY: '0' }), 0);
   t.is(MiBOf({}, { MEMDB_STORAGE_EVICTION: 'lru' }), 3200);

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test from 'ava';
 import { loadConfig } from '../../src/config/load-config.js';
 import { parseBytes } from '../../src/config/units.js';
-import { containerMemory } from '../../src/platform/process/container-memory.js';
+import { containerMemory, serverMemoryLimit } from '../../src/platform/process/container-memory.js';
 
 const MiB = 2 ** 20;
 const UNLIMITED = { 'storage.max_memory': '0' };
@@ -34,6 +35,47 @@ test('the memory limit of a container is the lowest of its cgroup and all ancest
     const files = { [`${group}/memory.limit_in_bytes`]: 256 * MiB, [`${group}/memory.stat`]: 'rss 1\ntotal_rss 9\n' };
     t.deepEqual(memory(first, files), { limitBytes: 256 * MiB, usedBytes: 9 });
   }
+});
+
+test('a limit is the own of a server only if it is on a group that was made to run memdb server', (t) => {
+  const { pid } = process;
+  const server = 'node /usr/local/bin/memdb server --zone a';
+  /** The limit is on `limited`. `commands` are those of the processes in this one's group, and `parents` their parents. */
+  const isOwn = (
+    own: string,
+    limited: string,
+    commands: Record<number, string>,
+    parents: Record<number, number> = {},
+  ) => {
+    const files = new Map([
+      ['/proc/self/cgroup', `0::${own}\n`],
+      [join('/sys/fs/cgroup', limited, 'memory.max'), `${200 * MiB}`],
+      [
+        join('/sys/fs/cgroup', own === '/docker/id' ? '/' : own, 'cgroup.procs'),
+        `${Object.keys(commands).join('\n')}\n`,
+      ],
+      ...Object.entries(commands).map(
+        ([one, line]) => [`/proc/${one}/cmdline`, `${line} `.replaceAll(' ', '\0')] as const,
+      ),
+      ...Object.entries(parents).map(
+        ([one, parent]) => [`/proc/${one}/status`, `Name:\tx\nPPid:\t${parent}\n`] as const,
+      ),
+    ]);
+    const { memoryLimitBytes, isMemoryLimitOwn } = serverMemoryLimit((path) => files.get(path) ?? '');
+    t.is(memoryLimitBytes, 200 * MiB);
+    return isMemoryLimitOwn;
+  };
+  t.true(
+    isOwn('/', '/', { 1: '/sbin/docker-init -- gosu memdb memdb server', [pid]: server }),
+    'a container of the image',
+  );
+  t.true(isOwn('/docker/id', '/', { 1: server, [pid]: server }), 'one that knows its path on the host');
+  t.true(isOwn('/a.slice/memdb.service', '/a.slice/memdb.service', { [pid]: server }, { [pid]: 1 }), 'a unit');
+  t.false(isOwn('/a.slice/memdb.service', '/a.slice', { [pid]: server }, { [pid]: 1 }), 'a slice or a pod');
+  for (const first of ['supervisord', 'sleep infinity', 'node bin/memdb.js dev'])
+    t.false(isOwn('/', '/', { 1: first, [pid]: server }), first);
+  const family = { 2: 'bash', 3: server, [pid]: server };
+  t.false(isOwn('/session', '/session', family, { [pid]: 3, 3: 2, 2: 1 }), 'a process of a server in a shell');
 });
 
 test('a server warns if its data may outgrow its container, and following the advice ends the warning', (t) => {

@@ -2,12 +2,14 @@ import { type Command, Option } from 'commander';
 import { type LoadedConfig, loadConfig } from '../../config/load-config.js';
 import { collectRepeatedOption, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
 import type { CliContext } from '../context/cli-context.js';
+import { probeOption, reportLiveness } from './probe.js';
 
 interface ManagerOptions {
   readonly config?: string;
   readonly listen?: string;
   readonly seeds?: string;
   readonly set: readonly string[];
+  readonly probe?: boolean;
   readonly parentChannel?: boolean;
 }
 
@@ -20,13 +22,18 @@ export function registerManager(program: Command, context: CliContext): void {
     .option('--listen <host:port>', 'manager.listen')
     .option('--seeds <list>', 'cluster.seeds: host:port,host:port')
     .option('--set <section.key=value>', 'any setting; may be repeated', collectRepeatedOption, [])
+    .addOption(probeOption())
     .addOption(new Option('--parent-channel').hideHelp())
-    .action(async ({ config, listen, seeds, set, parentChannel }: ManagerOptions) => {
+    .action(async ({ config, listen, seeds, set, probe, parentChannel }: ManagerOptions) => {
       const named = [
         { option: 'listen', key: 'manager.listen', value: listen },
         { option: 'seeds', key: 'cluster.seeds', value: seeds },
       ];
       const load = (): LoadedConfig => loadConfig(configSources(config, set, named, context.io));
+      if (probe === true) {
+        const { manager } = load().config;
+        return await reportLiveness(manager.listen, manager.tls !== undefined, context);
+      }
       const { runManager } = await import('../../daemon/run-manager.js');
       context.exitCode = await runManager({ load, withParent: parentChannel === true, context });
     });

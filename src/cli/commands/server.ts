@@ -10,13 +10,14 @@ import { faultsOfNodeCertificate, loadNodeTls } from '../../daemon/node-tls.js';
 import { missingTlsWarning, requireTlsOfNewNode } from '../../daemon/plain-ports.js';
 import type { RunServerOptions } from '../../daemon/run-server.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
-import { containerMemory } from '../../platform/process/container-memory.js';
+import { serverMemoryLimit } from '../../platform/process/container-memory.js';
 import { requireUsableKeys } from '../../storage/encryption/stored-files.js';
 import type { ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { collectRepeatedOption, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import type { CliContext, RegisterCommand } from '../context/cli-context.js';
+import { probeOption, reportLiveness } from './probe.js';
 
 interface ServerOptions {
   readonly config?: string;
@@ -29,6 +30,7 @@ interface ServerOptions {
   readonly checkConfig?: boolean;
   readonly printConfig?: boolean;
   readonly clearIfLeft?: boolean;
+  readonly probe?: boolean;
   readonly parentChannel?: boolean;
   readonly supervised?: boolean;
 }
@@ -65,11 +67,15 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
     .option('--check-config', 'say what is wrong with configuration and keys, then end')
     .option('--print-config', 'print the configuration in force and where each value comes from, then end')
     .option('--clear-if-left', 'empty the data directory if its node has left the cluster and has no data, then end')
+    .addOption(probeOption())
     .addOption(new Option('--parent-channel').hideHelp())
     .addOption(new Option('--supervised').hideHelp())
     .action(async (options: ServerOptions) => {
       const load = (): LoadedConfig => loadConfig(configSourcesOf(options, context.io));
-      if (options.printConfig === true) {
+      if (options.probe === true) {
+        const { node, tls } = load().config;
+        await reportLiveness(node.http, tls.certFile !== undefined && tls.plain !== 'accepted', context);
+      } else if (options.printConfig === true) {
         const loaded = load();
         context.report.result(loaded.config as unknown as JsonValue, printConfig(loaded));
       } else if (options.checkConfig === true) await checkConfig(load(), context);
@@ -121,6 +127,6 @@ function configSourcesOf(options: ServerOptions, io: CliIo): ConfigSources {
   const sources = configSources(options.config, options.set, named, io);
   return {
     ...sources,
-    machine: { ...sources.machine, memoryLimitBytes: containerMemory()?.limitBytes, memoryBytes: totalmem() },
+    machine: { ...sources.machine, ...serverMemoryLimit(), memoryBytes: totalmem() },
   };
 }
