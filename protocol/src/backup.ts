@@ -96,3 +96,18 @@ export function decodeSessionRequest(bytes: Uint8Array, view: DataView, start: n
   body.finish();
   return session;
 }
+
+/** The keys of an application's main store that one replica holds in a part of a partition, with those inside spaces. */
+export interface CountedKeys {
+  readonly partition: number;
+  /** Empty for the keys of database 0 that belong to no application. */
+  readonly application: string;
+  readonly keys: number;
+}
+
+/** The reply to `backupCount`. */
+export interface KeyCountPage {
+  readonly counts: readonly CountedKeys[];
+  /** Where the next page begins, with `after` in base64; absent after the last page. */
+  readonly next?: { readonly partition: number; readonly position: number; readonly after: string } | undefined;
+}

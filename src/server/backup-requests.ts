@@ -1,24 +1,28 @@
 import {
   decodeChunkRequest,
+  decodeScanRequest,
   decodeSessionRequest,
   encodeSnapshot,
   FRAME_HEADER_BYTES,
   frameCorrelation,
   frameOpcode,
+  type KeyCountPage,
   Opcode,
   ProtocolError,
+  type ScanPlace,
   type WireSnapshot,
 } from '@memdb/protocol';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
 import { segmentCapacity } from '../storage/log/segment-header.js';
 import type { SnapshotSession, SnapshotSessions } from '../storage/snapshot-sessions.js';
 
-/** Answers the requests of a backup: open a snapshot of this node's log, read its chunks, close it, note its success. */
+/** Answers the requests of a backup: open a snapshot of this node's log, read its chunks, close it, count the keys, note its success. */
 export class BackupRequests {
   readonly #sessions: SnapshotSessions;
   readonly #replies: Replies;
   readonly #node: string;
   readonly #noteBackup: (isEncrypted: boolean) => boolean;
+  readonly #countKeys: (place: ScanPlace, prefix: Uint8Array) => KeyCountPage;
 
   /** `node` is the UUID of this node. `noteBackup` logs that a backup is complete now, and returns whether it could. */
   constructor(
@@ -26,7 +30,9 @@ export class BackupRequests {
     replies: Replies,
     node: string,
     noteBackup: (isEncrypted: boolean) => boolean,
+    countKeys: (place: ScanPlace, prefix: Uint8Array) => KeyCountPage,
   ) {
+    this.#countKeys = countKeys;
     this.#noteBackup = noteBackup;
     this.#sessions = sessions;
     this.#replies = replies;
@@ -53,6 +59,13 @@ export class BackupRequests {
         return () => {
           if (this.#noteBackup(isEncrypted)) this.#replies.body(target, opcode, 0, correlation, NO_BYTES);
           else this.#replies.error(target, opcode, correlation, LOG_FULL_ERROR);
+        };
+      }
+      case Opcode.backupCount: {
+        const { place, prefix } = decodeScanRequest(bytes, view, body, end);
+        return () => {
+          const page = Buffer.from(JSON.stringify(this.#countKeys(place, prefix)));
+          this.#replies.sendUnlessOutputFull(target, opcode, correlation, page);
         };
       }
       default: {

@@ -137,6 +137,7 @@ export const ROWS: readonly Row[] = [
   ['backupRead', 'backup', () => encodeChunkRequest({ session: 1, id: 1, generation: 1, offset: 0, length: 1 })],
   ['backupClose', 'backup', () => encodeSessionRequest(1)],
   ['backupDone', 'backup', () => NO_BYTES],
+  ['backupCount', 'backup', () => encodeScanRequest(START, NO_BYTES)],
   ['databasePages', 'all of database 16', () => encodeDatabasePagesRequest({ database: 16, session: 0, chunk: 0 })],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'pause' })],
   ['epochChange', 'admin', () => encodeRequest({ kind: 'set', name: 'database.16.max_memory', value: '0' })],

@@ -275,7 +275,7 @@ export function statusRequest(node: number | undefined): PreparedRequest<Record<
   return nodeRequest(node, Opcode.status, NO_BYTES, readJson);
 }
 
-function readJson<Document = Record<string, unknown>>(
+export function readJson<Document = Record<string, unknown>>(
   bytes: Uint8Array,
   _view: DataView,
   start: number,

@@ -1,16 +1,21 @@
+import { Buffer } from 'node:buffer';
 import {
   BACKUP_CHUNK_BYTES_MAX,
+  type CountedKeys,
   decodeSnapshot,
   encodeChunkRequest,
+  encodeScanRequest,
   encodeSessionRequest,
   FRAME_HEADER_BYTES,
   frameEpoch,
+  type KeyCountPage,
   Opcode,
   ownCopy,
   type WireSegment,
   type WireSnapshot,
 } from '@memdb/protocol';
 import { nodeRequest, type PreparedRequest, readNothing } from '../request/prepared-request.js';
+import { readJson } from './admin.js';
 
 /** Sends a request to the node that holds the snapshot. */
 export type SendToNode = <Result>(request: PreparedRequest<Result>) => Promise<Result>;
@@ -77,6 +82,18 @@ export class NodeSnapshot {
    */
   async reportBackup(isEncrypted = false): Promise<void> {
     await this.#send(nodeRequest(this.number, Opcode.backupDone, Uint8Array.from(isEncrypted ? [1] : []), readNothing));
+  }
+
+  /** Counts the keys of database 0 that the node holds by now. A node of release 0.9.0 refuses that with `bad-request`. */
+  async *countKeys(): AsyncGenerator<CountedKeys, void, undefined> {
+    for (let next: KeyCountPage['next'] = { partition: 0, position: 0, after: '' }; next !== undefined;) {
+      const body = encodeScanRequest({ ...next, after: Buffer.from(next.after, 'base64') }, new Uint8Array(0));
+      const page: KeyCountPage = await this.#send(
+        nodeRequest(this.number, Opcode.backupCount, body, readJson<KeyCountPage>),
+      );
+      yield* page.counts;
+      next = page.next;
+    }
   }
 
   /** Releases the whole snapshot. */
