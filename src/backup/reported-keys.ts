@@ -1,4 +1,4 @@
-import type { Client, TopologyDescription } from '@memdb/client';
+import { type Client, MemDbError, type NodeSnapshot, type TopologyDescription } from '@memdb/client';
 import {
   type AtomicDatabaseReport,
   type EncryptionReport,
@@ -9,7 +9,8 @@ import {
 import { type DatabaseOwners, ownersAmong } from '../model/database-names.js';
 import { PARTITIONED_DATABASES } from '../model/database-prefix.js';
 import { readStatuses } from '../provisioning/node-statuses.js';
-import type { KeysByDatabase } from './backup-manifest.js';
+import { messageOf } from '../terminal/cli-error.js';
+import { type KeysByDatabase, type MainStoreKeys, mainStoresOf } from './backup-manifest.js';
 
 /** The fields of a node's status that a backup reads. */
 interface KeyReport {
@@ -68,6 +69,43 @@ export function reportedKeys(
   }
   for (const database of unfinishedDatabases(reports)) keys[database] = 0;
   return Object.fromEntries(Object.entries(keys).filter(([, count]) => count > 0));
+}
+
+export interface MainStoreCounts {
+  /** Undefined unless a majority of the replicas of each partition has counted. */
+  readonly mainStores: MainStoreKeys[] | undefined;
+  /** Why they are undefined, unless it is only that the nodes are of release 0.9.0. */
+  readonly failure?: string | undefined;
+}
+
+/** Lets the nodes count the keys of each main store, with those inside spaces. It never rejects. */
+export async function countMainStores(
+  snapshots: readonly NodeSnapshot[],
+  { owners }: TopologyDescription,
+): Promise<MainStoreCounts> {
+  const byNode = new Map<number, Map<string, number>[]>();
+  let failure: string | undefined;
+  const countAt = async (snapshot: NodeSnapshot): Promise<void> => {
+    const byPartition = owners.map(() => new Map<string, number>());
+    try {
+      for await (const { partition, application, keys } of snapshot.countKeys())
+        byPartition[partition].set(application, (byPartition[partition].get(application) ?? 0) + keys);
+      byNode.set(snapshot.number, byPartition);
+    } catch (error) {
+      if (!(error instanceof MemDbError && error.code === 'bad-request'))
+        failure = `node ${snapshot.number}: ${messageOf(error)}`;
+    }
+  };
+  await Promise.all(snapshots.map(countAt));
+  const totals = new Map<string, number>();
+  for (const [partition, replicas] of owners.entries()) {
+    const counts = replicas.flatMap((node) => byNode.get(node)?.[partition] ?? []);
+    // A single replica may be the one that has missed a deletion.
+    if (2 * counts.length <= replicas.length) return { mainStores: undefined, failure };
+    for (const application of new Set(counts.flatMap((one) => [...one.keys()])))
+      totals.set(application, (totals.get(application) ?? 0) + median(counts.map((one) => one.get(application) ?? 0)));
+  }
+  return { mainStores: mainStoresOf(totals) };
 }
 
 /** Ignores a replica that lags. Of two counts it takes the lower, since the other may have missed a flush. */

@@ -171,8 +171,11 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     one.`,
   backups: `
     The list needs neither the cluster nor an identity. SIZE is all that a restore point needs, and NEW is the part
-    that no earlier one has. KEYS is what the nodes counted when the backup began. Outside atomic databases that is an
-    estimate if keys expire, or if the replicas differ.
+    that no earlier one has. KEYS is what the nodes counted during the backup, with the keys inside spaces. In the
+    databases 1 to 15 that is an estimate if keys expire, or if the replicas differ.
+
+    --space needs the identity of an encrypted backup. It exits with 3 if no restore point has the space, and with 1
+    if one cannot be read.
 
     --verify counts the keys exactly. Without --identity, it only compares the objects of an encrypted backup with
     their checksums.`,

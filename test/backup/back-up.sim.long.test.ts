@@ -4,7 +4,7 @@ import type { Encryption } from '../../src/backup/history/age.js';
 import { History } from '../../src/backup/history/history.js';
 import { prune } from '../../src/backup/history/prune.js';
 import { manifestName, manifestNames, partsOf, type RestorePoint } from '../../src/backup/history/restore-point.js';
-import { keysOfPoint } from '../../src/backup/take/back-up.js';
+import { withKeysCounted } from '../../src/backup/take/back-up.js';
 import { RESTORE_MARKER } from '../../src/model/database-prefix.js';
 import { SNAPSHOT_IDLE_MS } from '../../src/storage/snapshot-sessions.js';
 import { memoryScratchFile } from '../harness/support/memory-store.js';
@@ -92,7 +92,10 @@ test('the single backup of an older release becomes restore point 1, and without
   const { keys, clusterFormat, ...older } = manifest;
   writeManifest(ports.disk, { ...older, format: 3 });
   const history = await History.read(target);
-  t.deepEqual(await keysOfPoint(history, await history.choose(undefined), { openSpool: memoryScratchFile }), { 0: 10 });
+  t.like(await withKeysCounted(history, await history.choose(undefined), { openSpool: memoryScratchFile }), {
+    keys: { 0: 10 },
+    mainStores: [{ application: '', keys: 10 }],
+  });
   await deleteFrom(4);
   await stage.backup({ target });
   t.regex(stage.warnings.join(), /has 4 keys, and the one before had 10.*--from B --at 1$/);

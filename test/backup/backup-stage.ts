@@ -14,10 +14,15 @@ import {
   restoreSecrets,
 } from '../../src/backup/restore/restore-backup.js';
 import { type BackUpOptions, type BackUpResult, backUp } from '../../src/backup/take/back-up.js';
+import { commandsFor } from '../../src/cli/command-table.js';
 import { addressIn } from '../../src/migrate/key-address.js';
 import { scanDatabase } from '../../src/migrate/target/scan-database.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../src/model/database-prefix.js';
 import { type Grants, Rights } from '../../src/model/rights.js';
+import type { WithUrls } from '../../src/provisioning/applications.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
+import { applicationClient } from '../harness/simulator/actors/client/application-access.js';
+import { runCommand } from '../harness/simulator/actors/command-line.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { type SimPorts, SimWorld } from '../harness/simulator/world/sim-world.js';
 import { MemoryBucket, memoryScratchFile, type RequestGate } from '../harness/support/memory-store.js';
@@ -89,6 +94,31 @@ export class BackupStage {
     const client = this.adminClient();
     await this.settle(client.ready());
     return client;
+  }
+
+  /** Runs `memdb` with an admin key, or with the URL of an application. Every directory that it opens is `directory`. */
+  async memdb(
+    words: string | readonly string[],
+    io: Partial<CliIo> = {},
+    access?: WithUrls,
+  ): Promise<{ code: number; text: string }> {
+    const all = typeof words === 'string' ? words.split(' ') : words;
+    const { ports } = this;
+    const connect = async (): Promise<Client> => {
+      const client = access
+        ? applicationClient(this.cluster, ports, access, { timeoutMs: TIMEOUT_MS })
+        : this.adminClient();
+      await client.ready();
+      return client;
+    };
+    const ownIo = {
+      ...(access && { environment: { MEMDB_URL: access.clientUrl } }),
+      nowMs: () => ports.clock.wallMs(),
+      openDirectory: () => ports.disk,
+      readFileIfExists: () => undefined,
+      ...io,
+    };
+    return this.settle(runCommand(ports, connect, [...(await commandsFor(all))], all, ownIo));
   }
 
   settle<Result>(promise: Promise<Result>): Promise<Result> {

@@ -13,17 +13,16 @@ import {
   partsOfSpaceRoot,
   spaceBytesOf,
 } from '../../migrate/root-elements.js';
-import { databaseOfBytes } from '../../model/database-prefix.js';
 import { isHiddenKey, isLibrariesKey } from '../../model/libraries-key.js';
 import { isEntryKind, RecordKind } from '../../model/record.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
-import { type KeysByDatabase, totalKeys } from '../backup-manifest.js';
 import { type LocalBackup, segmentsOf } from '../local-backup.js';
 import { changedFileError } from '../verify-backup.js';
 import { BackupLogs, type ReadProgress } from './backup-logs.js';
 import { CounterTotals } from './counter-totals.js';
 import { DatabaseSnapshot } from './database-snapshot.js';
 import { HashGroups } from './hash-groups.js';
+import { KeyCounter, type KeyCounts } from './key-counter.js';
 import { NewestIndex } from './newest-index.js';
 import { RestorePart } from './restore-part.js';
 
@@ -42,13 +41,8 @@ export interface ContentsOptions {
   readonly onEntry?: ((entry: StoreEntry) => void) | undefined;
 }
 
-export interface BackupCounts {
-  /** The number of keys whose value has not expired. A space counts as one. */
-  readonly keys: number;
-  /** The same, by the database that has them in the backup. */
-  readonly databases: KeysByDatabase;
+export interface BackupCounts extends KeyCounts {
   readonly deleted: number;
-  readonly expired: number;
   /** The number of collections, spaces and atomic databases that are not whole. They are not among `keys`. */
   readonly torn: number;
   /** The number of counters that are not 0. */
@@ -97,8 +91,7 @@ export class BackupContents {
       progressOf?.('indexed'),
     );
     for (const _ of this.counters()) counters++;
-    const { databases, expired } = this.#takeStock(options);
-    this.counts = { keys: totalKeys(databases), databases, deleted, expired, torn: this.torn.length, counters };
+    this.counts = { ...this.#takeStock(options), deleted, torn: this.torn.length, counters };
   }
 
   counters(): Generator<WholeCounter, void> {
@@ -112,30 +105,35 @@ export class BackupContents {
   }
 
   /** Counts the keys, and sets aside each record that is not for `entries`. */
-  #takeStock({ onEntry, progressOf }: ContentsOptions): Pick<BackupCounts, 'databases' | 'expired'> {
-    const databases: Record<number, number> = {};
-    let expired = 0;
+  #takeStock({ onEntry, progressOf }: ContentsOptions): KeyCounts {
+    const counter = new KeyCounter(this.logs.topology?.applications?.all);
     for (const { record, file, ordinal } of this.#chosenRecords(progressOf?.('counted'))) {
       const isAside = !this.#hasExpired(record) && this.#setAside(record, file);
       const hasExpired = !isAside && (this.#hasExpired(record) || this.#isEmptied(record, file));
-      if (hasExpired) expired++;
+      if (!isAside) this.#count(counter, record, file, hasExpired);
       if (hasExpired || isAside) {
         this.#chosen[file][ordinal >> 3] &= ~(1 << (ordinal & 7));
         continue;
       }
-      const database = databaseOfBytes(record.key, 0, record.key.length);
-      databases[database] = (databases[database] ?? 0) + 1;
       if (onEntry !== undefined) for (const entry of this.#entriesOf(record, file)) onEntry(this.#part.place(entry));
     }
     for (const snapshot of this.atomicDatabases.splice(0).sort((one, other) => one.number - other.number)) {
       const count = snapshot.count(this.#nowMs());
-      if (count.keys > 0) databases[snapshot.number] = count.keys;
-      expired += count.expired;
+      counter.addToDatabase(snapshot.number, count.keys);
+      counter.expired += count.expired;
       // A database without chosen keys matters only to a restore that may empty it.
       if (count.keys > 0 || (this.#part.prefix === '' && !this.#part.isGivenBack(snapshot.target)))
         this.atomicDatabases.push(snapshot);
     }
-    return { databases, expired };
+    return counter.counts;
+  }
+
+  #count(counter: KeyCounter, record: DescribedRecord, file: number, hasExpired: boolean): void {
+    // A space that is not whole gets here only if it has expired.
+    if (isSpace(record) && (!hasExpired || hasAllPages(record.value, this.#pagesOf(file))))
+      counter.addSpace(record, this.#pagesOf(file), hasExpired, this.#nowMs());
+    else if (hasExpired) counter.expired++;
+    else counter.add(record.key);
   }
 
   /** Notes an atomic database, a hidden key, a collection that is not whole, or what is not the chosen space. False for any other record. */

@@ -25,6 +25,8 @@ export interface PartOptions {
   readonly prefix?: string | undefined;
   /** One space, by its whole name. */
   readonly space?: string | undefined;
+  /** The name that it gets in the cluster. */
+  readonly asSpace?: string | undefined;
   /** One store of the application. */
   readonly store?: 'main' | 'redis' | undefined;
   /** With it, `database` and `as` are numbers of its Redis store, and `prefix` is a part of the names that it uses. */
@@ -44,6 +46,8 @@ export class RestorePart {
   /** That of one space is its name. */
   readonly prefix: string;
   readonly space: string | undefined;
+  /** The name that the space gets in the cluster. */
+  readonly asSpace: string | undefined;
   readonly store: PartOptions['store'];
   readonly isWhole: boolean;
   /** Whether the keys go into another database. */
@@ -53,9 +57,9 @@ export class RestorePart {
   readonly #prefixText: string;
 
   /** Throws `CliError` if the options do not go together. */
-  constructor({ database, as, space, prefix = space, store, application, owners }: PartOptions = {}) {
+  constructor({ database, as, space, asSpace, prefix = space, store, application, owners }: PartOptions = {}) {
     if (as !== undefined && database === undefined)
-      throw usage('--as needs --database, which names the database in the backup');
+      throw usage('--as needs --database or --space, which names that in the backup');
     if (
       !application &&
       as !== undefined &&
@@ -71,9 +75,11 @@ export class RestorePart {
       throw usage('the main store has no databases: leave out --database');
     // A script with an unset variable must not restore everything.
     if (space === '') throw usage('--space is empty; give the name of a space');
+    if (asSpace === '') throw usage('--as is empty; give the name that the space gets');
     if (prefix === '') throw usage('--prefix is empty; leave it out to restore keys of any name');
     this.prefix = prefix ?? '';
     this.space = space;
+    this.asSpace = asSpace ?? space;
     this.store = space === undefined ? store : 'main';
     this.isWhole = (database ?? prefix ?? store ?? application) === undefined;
     this.application = application;
@@ -93,13 +99,18 @@ export class RestorePart {
           : requireDatabase(target, as ?? database, ': choose another with --as', saved.name);
       this.owners = [{ ...held, first }];
     }
-    this.#prefixBytes = Buffer.from(this.prefixIn(0));
+    this.#prefixBytes = Buffer.from(this.#stored(this.prefix));
     this.#prefixText = byteText(Buffer.from(this.prefix));
   }
 
+  /** How the keys of the part begin in a database of the cluster. */
   prefixIn(database: number): string {
-    const { application, prefix } = this;
-    return application !== undefined && database === 0 ? keyPrefixOf(application.saved.name) + prefix : prefix;
+    return database === 0 ? this.#stored(this.asSpace ?? this.prefix) : this.prefix;
+  }
+
+  /** A name of the main store, as database 0 has it. */
+  #stored(name: string): string {
+    return this.application === undefined ? name : keyPrefixOf(this.application.saved.name) + name;
   }
 
   /** A part builds its large collections among its own keys, so that rights to those suffice. */
@@ -169,8 +180,9 @@ export class RestorePart {
       : (this.as ?? database);
   }
 
-  /** An entry of the databases 0 to 15, in the database that gets it. */
+  /** An entry of the databases 0 to 15, in the database that gets it, and under the name that it gets. */
   place(entry: StoreEntry): StoreEntry {
+    if (this.asSpace !== this.space) return { ...entry, key: Buffer.from(this.prefixIn(0)) };
     if (!this.isMoved) return entry;
     if (entry.kind === 'space') {
       const message = `nothing is restored, because only database 0 can have the space ${showValue(entry.key)}; leave out --as, or choose other keys with --prefix`;
@@ -181,6 +193,13 @@ export class RestorePart {
     if (name.length > 0 ? placeOf(address).database === this.as : this.as !== 0) return { ...entry, ...address };
     const message = `nothing is restored, because database 0 cannot have a key named ${showValue(name)}; give --as another database`;
     throw new CliError('limit-exceeded', ExitCode.failed, message);
+  }
+
+  /** The name by which an application's own commands know a stored space. */
+  nameOfSpace(key: Uint8Array): { readonly application: string | undefined; readonly name: string } {
+    const text = Buffer.from(key).toString();
+    const application = this.owners?.find(({ name }) => text.startsWith(keyPrefixOf(name)))?.name;
+    return { application, name: application === undefined ? text : text.slice(keyPrefixOf(application).length) };
   }
 
   /** Names the keys of the part in one database, or in all. */

@@ -1,5 +1,4 @@
 import { inParallel } from '@memdb/client/tools';
-import { describeDatabase } from '../../model/database-names.js';
 import type { ObjectStore } from '../../ports/object-store.js';
 import { History, listIds, removeManifest, SMALL_REQUESTS_IN_FLIGHT, type Target } from './history.js';
 import { keyLosses, warnerOf } from './key-losses.js';
@@ -18,8 +17,8 @@ export interface Pruned {
 
 /**
  * Removes the restore points that `keep` does not cover, and then the objects that no restore point needs. Without
- * `keep` these are only what interrupted runs have left. The last restore point with most of a database's keys
- * stays unless a backup before the newest has warned of their loss.
+ * `keep` these are only what interrupted runs have left. The last restore point with most of the keys of a database or
+ * main store stays unless a backup before the newest has warned of their loss.
  *
  * It needs no lock. A backup that can still complete builds only on the newest restore point, which always stays, and
  * writes its own objects under a higher id, which are left alone.
@@ -51,13 +50,11 @@ export async function prune(
   const losses = keyLosses(points).filter(({ point }) => unheld.includes(point));
   const spared = losses.filter((loss) => (warnerOf(loss, newest) ?? newest.id) === newest.id).map(({ point }) => point);
   const removed = unheld.filter((id) => !spared.includes(id));
-  for (const { point, database, keys, keysLeft, applications } of losses) {
+  for (const { point, keys, keysLeft, place } of losses) {
     const fate = spared.includes(point)
       ? 'stays until a later backup prunes it'
       : 'is pruned now, as an earlier backup has warned';
-    onWarning?.(
-      `restore point ${point} ${fate}: it has ${keys} keys in ${describeDatabase(applications, database)}, and the newest has ${keysLeft}`,
-    );
+    onWarning?.(`restore point ${point} ${fate}: it has ${keys} keys in ${place}, and the newest has ${keysLeft}`);
   }
   await inParallel(removed, SMALL_REQUESTS_IN_FLIGHT, (id) => removeManifest(store, id));
 

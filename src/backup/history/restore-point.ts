@@ -22,10 +22,12 @@ export interface StoredLog extends Omit<BackupNode, 'segments'> {
   readonly segments: readonly StoredSegment[];
 }
 
-/** The note that a restore point has most of a database's keys, and later ones do not. */
+/** The note that a restore point has most of the keys of a database or main store, and later ones do not. */
 export interface LossWarning {
   readonly point: number;
   readonly database: number;
+  /** Set for a main store, as in `MainStoreKeys`. */
+  readonly application?: string | undefined;
   /** The restore point whose backup has warned of it. */
   readonly warnedBy: number;
 }

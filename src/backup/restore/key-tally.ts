@@ -27,6 +27,7 @@ export class KeyTally {
   readonly #placement: Placement;
   readonly #hasher: KeyHasher = new KeyHasher();
   #listed = 0;
+  kept = 0;
 
   constructor(keys: number, placement: Placement) {
     this.#sums = new Int32Array(Math.min(SLOTS_MAX, 4 * keys + 1));
@@ -35,6 +36,12 @@ export class KeyTally {
 
   add(key: Uint8Array): void {
     this.#change(key, 1);
+  }
+
+  /** A key that is kept counts twice, so it stays in doubt, and is compared. */
+  keep(key: Uint8Array): void {
+    this.kept++;
+    this.add(key);
   }
 
   /** Subtracts the keys of the part that the cluster has in these databases. */

@@ -1,4 +1,4 @@
-import { Namespace, textBytes } from '@memdb/protocol';
+import { byteText, Namespace, textBytes } from '@memdb/protocol';
 import { EXPIRY_TOLERANCE_MS } from '../../migrate/codecs/differences.js';
 import type { KeyEntry, SpacePart, StoreEntry } from '../../migrate/entry.js';
 import type { KeyAddress } from '../../migrate/key-address.js';
@@ -11,12 +11,30 @@ import { nameHash } from '../../model/record.js';
 /** What a cluster has of a backup's key. */
 export type Finding = 'same' | 'differs' | 'missing' | 'expired';
 
+/** What a cluster has of a backup's space, in numbers of keys. */
+export interface SpaceFinding {
+  /** Whether the cluster has any value under that name. */
+  readonly isTaken: boolean;
+  readonly missing: number;
+  readonly differing: number;
+  /** The keys that only the cluster's space has. */
+  readonly newer: number;
+}
+
+/** Gets what the cluster has of each key and space. */
+export interface Findings {
+  onKey(address: KeyAddress, finding: Finding): void;
+  onSpace(address: KeyAddress, finding: SpaceFinding): void;
+}
+
 /** A key with a hash of its type and content, so that one of any size can be compared. Expiries and consumer groups do not count. */
 class Digest implements KeyAddress {
   readonly key: Uint8Array;
   readonly database: number | undefined;
   sum = 0;
-  /** When the key expires, or its last field or inner key does. */
+  /** Of a space, the sum of each key by its name. */
+  sums: Map<string, number> | undefined;
+  /** When the key expires, or its last field does. */
   endsAtMs = 0;
   /** Fields and inner keys that expire by then do not count. */
   readonly horizonMs: number;
@@ -36,14 +54,14 @@ class Digest implements KeyAddress {
   }
 
   #addKeys(entry: SpacePart): void {
+    this.sums ??= new Map();
     for (const inner of entry.entries) {
       this.#inner ??= new Digest(inner, this.horizonMs);
       this.#inner.add(inner);
       if (inner.kind === 'collection' && inner.hasMore) continue;
       const { sum, endsAtMs } = this.#inner;
       this.#inner = undefined;
-      this.endsAtMs = Math.max(this.endsAtMs, Math.min(endsAtMs, entry.expiresAtMs ?? Number.POSITIVE_INFINITY));
-      if (endsAtMs > this.horizonMs) this.sum = (this.sum + nameHash(Namespace.key, inner.key, sum)) >>> 0;
+      if (Math.min(endsAtMs, entry.expiresAtMs ?? endsAtMs) > this.horizonMs) this.sums.set(byteText(inner.key), sum);
     }
   }
 
@@ -66,11 +84,7 @@ class Digest implements KeyAddress {
 }
 
 /** Reads the keys of a backup from the cluster, and compares them. */
-export async function readBack(
-  entries: Iterable<StoreEntry>,
-  options: ReadOptions,
-  onKey: (address: KeyAddress, finding: Finding) => void,
-): Promise<void> {
+export async function readBack(entries: Iterable<StoreEntry>, options: ReadOptions, findings: Findings): Promise<void> {
   // The clocks of the nodes may be a little ahead.
   const horizonMs = (): number => options.nowMs() + EXPIRY_TOLERANCE_MS;
   function* digests(): Generator<Digest, void> {
@@ -85,13 +99,28 @@ export async function readBack(
   }
   for await (const [address, stored] of openKeys(options, digests())) {
     const saved = address as Digest;
-    if (stored === undefined) onKey(saved, saved.endsAtMs <= horizonMs() ? 'expired' : 'missing');
-    else onKey(saved, (await isSame(saved, stored)) ? 'same' : 'differs');
+    const found = stored && (await digestOf(stored, saved));
+    if (saved.sums !== undefined)
+      findings.onSpace(saved, { isTaken: stored !== undefined, ...differences(saved.sums, found?.sums) });
+    else if (stored === undefined) findings.onKey(saved, saved.endsAtMs <= horizonMs() ? 'expired' : 'missing');
+    else findings.onKey(saved, found?.sum === saved.sum && found.sums === undefined ? 'same' : 'differs');
   }
 }
 
-/** A collection that a client changes while it is read differs. */
-async function isSame(saved: Digest, stored: NonNullable<ReadKey> | CollectionError): Promise<boolean> {
+function differences(
+  saved: ReadonlyMap<string, number>,
+  stored: ReadonlyMap<string, number> = new Map(),
+): Omit<SpaceFinding, 'isTaken'> {
+  let [missing, differing] = [0, 0];
+  for (const [name, sum] of saved) {
+    if (!stored.has(name)) missing++;
+    else if (stored.get(name) !== sum) differing++;
+  }
+  return { missing, differing, newer: stored.size - (saved.size - missing) };
+}
+
+/** Undefined for a collection that a client changes while it is read. */
+async function digestOf(stored: NonNullable<ReadKey> | CollectionError, saved: Digest): Promise<Digest | undefined> {
   const digest = new Digest(saved, saved.horizonMs);
   try {
     if (stored instanceof CollectionError) throw stored;
@@ -100,7 +129,7 @@ async function isSame(saved: Digest, stored: NonNullable<ReadKey> | CollectionEr
   } catch (error) {
     // A database that another restore has emptied must not pass for one whose keys differ.
     if (!(error instanceof CollectionError) || /^(LOADING|NOPERM)/.test(error.message)) throw error;
-    return false;
+    return undefined;
   }
-  return digest.sum === saved.sum;
+  return digest;
 }

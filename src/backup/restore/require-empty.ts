@@ -4,6 +4,7 @@ import { atomicDatabasesInUse } from '../../migrate/target/databases-in-use.js';
 import { scanDatabase } from '../../migrate/target/scan-database.js';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
 import type { RestorePart } from '../contents/restore-part.js';
 
 /**
@@ -21,9 +22,9 @@ export async function requireEmpty(
       'the cluster is not empty. To go on with a restore that was interrupted, or to add what is missing, use --merge: keys that exist stay as they are. To let the values of the backup win, use --overwrite. To restore only a part, use --database or --prefix';
     throw new CliError('cluster-not-empty', ExitCode.failed, message);
   }
-  if (part.space !== undefined) {
+  if (part.asSpace !== undefined) {
     if (!(await withRetries(() => client.contains(part.prefixIn(0), { timeoutMs, consistency: 'quorum' })))) return;
-    const message = `the cluster has a ${part.describe(0)}, or another value at that key, so nothing is restored. --overwrite replaces it as a whole`;
+    const message = `the cluster has a space ${showValue(Buffer.from(part.asSpace))}, or another value at that key, so nothing is restored. --merge-spaces adds the keys that it lacks, --as NAME restores the space beside it, and --overwrite replaces it as a whole`;
     throw new CliError('cluster-not-empty', ExitCode.failed, message);
   }
   for (const database of databases) {

@@ -244,7 +244,13 @@ async function planRestore(
     for (const snapshot of atomicDatabases)
       if (markers.treatmentOf(snapshot.target) === 'add') yield* snapshot.entries(nowMs());
   }
-  const fitting = { keepsExisting: existing === 'merge', stagingPrefix: part.stagingPrefix, settings, entries };
+  const fitting = {
+    keepsExisting: existing === 'merge',
+    mergesSpaces: options.mergesSpaces === true,
+    stagingPrefix: part.stagingPrefix,
+    settings,
+    entries,
+  };
   const requireFit = async (into: Room): Promise<Fit> =>
     options.skipsSizeCheck ? FITS_AS_IT_IS : into.require(demand, 'nothing is restored', fitting);
   if (existing === 'refuse' && part.isWhole && applications.length > 0) {

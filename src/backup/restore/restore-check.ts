@@ -1,9 +1,11 @@
 import type { StoreEntry } from '../../migrate/entry.js';
-import { type KeyAddress, placeOf } from '../../migrate/key-address.js';
+import { idOf, type KeyAddress, placeOf } from '../../migrate/key-address.js';
+import { countWithNoun } from '../../migrate/omissions.js';
 import type { ReadOptions } from '../../migrate/target/read-options.js';
+import { shellWord } from '../../terminal/text-table.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { RestorePart } from '../contents/restore-part.js';
-import { readBack } from './read-back.js';
+import { type Finding, readBack, type SpaceFinding } from './read-back.js';
 
 /** So many missing keys are named, and as many that differ or are refused. */
 export const NAMED_MAX = 100;
@@ -23,24 +25,93 @@ interface CheckOptions extends ReadOptions {
 export class RestoreCheck {
   missing = 0;
   differing = 0;
+  /** The ids of the keys and spaces that the cluster has refused, which is reason enough for them to be missing. */
+  readonly refused: Set<string> = new Set();
+  /** The missing keys of the spaces whose names are taken, the number of those spaces, and the first. */
+  #lacking: { keys: number; spaces: number; readonly first: KeyAddress } | undefined;
   #checked = 0;
+  readonly #named = { missing: 0, differing: 0 };
   readonly #options: CheckOptions;
 
   constructor(options: CheckOptions) {
     this.#options = options;
   }
 
-  /** Reads these keys from the cluster. Returns how many of them are missing. */
+  /** Reads these keys from the cluster. Returns how many of them are missing, apart from refused ones and `spaceShortfalls`. */
   async compare(entries: Iterable<StoreEntry>): Promise<number> {
-    const { onWarning, onChecked } = this.#options;
-    const before = this.missing;
-    await readBack(entries, this.#options, (address, finding) => {
+    const { part, onChecked } = this.#options;
+    let unexplained = 0;
+    const onKey = (address: KeyAddress, finding: Finding): void => {
       onChecked?.(++this.#checked);
-      if (finding === 'same' || finding === 'expired') return;
-      if ((finding === 'missing' ? ++this.missing : ++this.differing) > NAMED_MAX) return;
-      const what = finding === 'missing' ? 'is missing' : 'differs from the backup, and stays as it is';
-      onWarning(`${keyText(address, this.#options.part)} ${what}`);
-    });
-    return this.missing - before;
+      if (finding === 'differs')
+        this.#note('differing', 1, `${keyText(address, part)} differs from the backup, and stays as it is`);
+      if (finding !== 'missing') return;
+      this.#note('missing', 1, `${keyText(address, part)} is missing`);
+      if (!this.refused.has(idOf(address))) unexplained++;
+    };
+    const onSpace = (address: KeyAddress, { isTaken, missing, differing }: SpaceFinding): void => {
+      onChecked?.(++this.#checked);
+      const space = spaceText(address, part);
+      if (differing > 0)
+        this.#note('differing', differing, `${space} keeps its own value of ${countWithNoun(differing, 'key')}`);
+      if (missing === 0) return;
+      this.#note(
+        'missing',
+        missing,
+        `${space} ${isTaken ? 'lacks' : 'is missing, with'} ${countWithNoun(missing, 'key')} of the backup`,
+      );
+      if (this.refused.has(idOf(address))) return;
+      if (!isTaken) unexplained += missing;
+      else {
+        this.#lacking ??= { keys: 0, spaces: 0, first: address };
+        this.#lacking.keys += missing;
+        this.#lacking.spaces++;
+      }
+    };
+    await readBack(entries, this.#options, { onKey, onSpace });
+    return unexplained;
   }
+
+  /** How many keys are missing in spaces that exist. */
+  get lacking(): number {
+    return this.#lacking?.keys ?? 0;
+  }
+
+  /** Says how to get the keys that existing spaces lack. */
+  get spaceShortfalls(): string[] {
+    if (this.#lacking === undefined) return [];
+    const { keys, spaces, first } = this.#lacking;
+    const { part } = this.#options;
+    const { application, name } = part.nameOfSpace(first.key);
+    const saved = part.space ?? name;
+    const flags = `${application === undefined ? '' : `--app ${application} `}--space ${shellWord(saved)} --as ${shellWord(`${name}-restored`)}`;
+    return [
+      `${countWithNoun(spaces, 'space')} of the cluster ${spaces === 1 ? 'lacks' : 'lack'} ${countWithNoun(keys, 'key')} of the backup. A restore with --merge-spaces adds them, and keeps newer writes. One with ${flags} restores a space beside itself`,
+    ];
+  }
+
+  /** Before they are replaced, names the spaces of the cluster that have keys which these lack. Returns the number of such keys. */
+  async countNewerKeys(spaces: Iterable<StoreEntry>): Promise<number> {
+    const { part, onWarning } = this.#options;
+    let [keys, named] = [0, 0];
+    const onSpace = (address: KeyAddress, { newer }: SpaceFinding): void => {
+      keys += newer;
+      if (newer > 0 && ++named <= NAMED_MAX)
+        onWarning(
+          `${spaceText(address, part)} loses ${countWithNoun(newer, 'newer key')}, which the backup does not have`,
+        );
+    };
+    await readBack(spaces, this.#options, { onKey: () => {}, onSpace });
+    return keys;
+  }
+
+  #note(what: 'missing' | 'differing', keys: number, text: string): void {
+    this[what] += keys;
+    if (++this.#named[what] <= NAMED_MAX) this.#options.onWarning(text);
+  }
+}
+
+export function spaceText({ key }: KeyAddress, part: RestorePart): string {
+  const { application, name } = part.nameOfSpace(key);
+  return `the space ${showValue(Buffer.from(name))}${application === undefined ? '' : ` of ${application}`}`;
 }

@@ -29,6 +29,7 @@ import {
 } from '../history/restore-point.js';
 import { requireNewestSide } from '../history/sides.js';
 import { storeLogs } from '../history/store-logs.js';
+import { countMainStores } from '../reported-keys.js';
 import { verifyShared } from './verify-shared.js';
 
 export interface RestorePointOptions extends SnapshotOptions {
@@ -137,12 +138,16 @@ export async function addRestorePoint(options: RestorePointOptions, history: His
       throw new CliError('encryption-needed', ExitCode.failed, WOULD_SHOW_DATA);
     requireNewestSide(topology.epoch, earlier, target.name);
     const storage = { earlier: base?.nodes ?? [], isIntact, storePart, onProgress };
+    const counting = countMainStores(snapshots, topology);
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
+    const { mainStores, failure } = await counting;
+    if (failure !== undefined)
+      onWarning(`this backup cannot tell whether an application has lost keys, since they are not counted: ${failure}`);
     // A warning is given before the manifest says so, in case this run is killed.
-    const losses = keyLosses([...earlier, { id, keys, unfinished }]).map((loss) => {
+    const losses = keyLosses([...earlier, { id, keys, mainStores, unfinished, applications }]).map((loss) => {
       const warnedBy = warnerOf(loss, newest) ?? id;
       if (warnedBy === id) onWarning(lossText(loss, id, target.name));
-      return { point: loss.point, database: loss.database, warnedBy };
+      return { point: loss.point, database: loss.database, application: loss.application, warnedBy };
     });
     const point: RestorePoint = {
       format: BACKUP_FORMAT,
@@ -153,6 +158,7 @@ export async function addRestorePoint(options: RestorePointOptions, history: His
       begun,
       completed: new Date(nowMs()).toISOString(),
       keys,
+      mainStores,
       unfinished,
       applications,
       nextSlice,

@@ -1,9 +1,10 @@
 import type { ScratchFile } from '../../ports/scratch-file.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import { type KeysByDatabase, requireSameCluster } from '../backup-manifest.js';
+import { requireSameCluster } from '../backup-manifest.js';
 import { topologyOf } from '../cluster-snapshot.js';
 import { BackupContents } from '../contents/backup-contents.js';
 import type { ReadProgress } from '../contents/backup-logs.js';
+import { storedKeysOf } from '../contents/key-counter.js';
 import { History } from '../history/history.js';
 import { type Pruned, prune, type Retention } from '../history/prune.js';
 import type { RestorePoint } from '../history/restore-point.js';
@@ -33,7 +34,7 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
   requireSameCluster(found.header?.cluster ?? newest?.cluster, topologyOf(client).clusterId, target.name);
   checkEncryption(options, newest);
   for (const warning of found.warnings) onWarning(warning);
-  const former = newest && { ...newest, keys: await keysOfPoint(found, newest, options) };
+  const former = newest && (await withKeysCounted(found, newest, options));
   const result = await addRestorePoint(options, await beginHistory(options, found, former));
   const pruning = await prune(target, keep, nowMs(), onWarning).then(
     (pruned) => ({ pruned }),
@@ -43,15 +44,16 @@ export async function backUp(options: BackUpOptions): Promise<BackUpResult> {
 }
 
 /** The manifest of an older release has no counts, so the keys of its backup are counted by reading it. */
-export async function keysOfPoint(
+export async function withKeysCounted(
   { single, target }: History,
   point: RestorePoint,
   { onRead, openSpool }: Pick<BackUpOptions, 'onRead' | 'openSpool'>,
-): Promise<KeysByDatabase | undefined> {
-  if (point.keys !== undefined || single === undefined || target.disk === undefined) return point.keys;
+): Promise<RestorePoint> {
+  if (point.keys !== undefined || single === undefined || target.disk === undefined) return point;
   const backup = { disk: target.disk, directory: target.name, manifest: verifyFiles(target.disk, single) };
   const options = { nowMs: () => Date.parse(single.begun), progressOf: onRead && (() => onRead) };
-  return withSpool(openSpool, (spool) => new BackupContents({ ...backup, spool }, options).counts.databases);
+  const counts = await withSpool(openSpool, (spool) => new BackupContents({ ...backup, spool }, options).counts);
+  return { ...point, keys: storedKeysOf(counts), mainStores: counts.mainStores };
 }
 
 function checkEncryption({ target, encryption, onWarning }: BackUpOptions, newest: RestorePoint | undefined): void {

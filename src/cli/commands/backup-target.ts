@@ -6,6 +6,7 @@ import { DirectoryStore } from '../../backup/history/directory-store.js';
 import type { PointChoice, Target } from '../../backup/history/history.js';
 import type { Retention } from '../../backup/history/prune.js';
 import type { ReadOptions } from '../../backup/history/read-restore-point.js';
+import type { RestorePoint } from '../../backup/history/restore-point.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { DiskError } from '../../ports/disk.js';
@@ -136,4 +137,17 @@ export async function readOptionsOf(
     onProgress: byteProgress(context, 'fetched'),
     onWarning: (text) => report.note(`memdb: warning: ${text}`),
   };
+}
+
+/** When a restore point was completed, to the second. */
+export function timeText({ completed }: RestorePoint): string {
+  return completed.replace(/\.\d+Z$/, 'Z');
+}
+
+/** Throws `CliError` unless one of these restore points has the application, so that a misspelt name does not look like a loss. */
+export function requireApplication(name: string, points: readonly RestorePoint[]): void {
+  const names = new Set(points.flatMap(({ applications = [] }) => applications.map((one) => one.name)));
+  if (names.has(name)) return;
+  const message = `no restore point has an application ${JSON.stringify(name)}; they have ${[...names].join(', ') || 'none'}`;
+  throw new CliError('not-found', ExitCode.notFound, message);
 }

@@ -1,4 +1,5 @@
 import { type Command, Option } from 'commander';
+import { keysWithSpaces } from '../../backup/backup-manifest.js';
 import { encryptionTo } from '../../backup/history/age.js';
 import type { Retention } from '../../backup/history/prune.js';
 import { type BackUpResult, backUp } from '../../backup/take/back-up.js';
@@ -93,7 +94,8 @@ function backupResultJson(directory: string, result: BackUpResult, warnings: rea
     restorePoint: manifest.id,
     begun: manifest.begun,
     completed: manifest.completed,
-    keys: manifest.keys ?? null,
+    keys: keysWithSpaces(manifest) ?? null,
+    mainStores: manifest.mainStores ?? null,
     unfinished: manifest.unfinished ?? [],
     applications: manifest.applications ?? [],
     pruned: pruned?.removed ?? [],

@@ -1,5 +1,5 @@
 import { type Command, Option } from 'commander';
-import { type KeysByDatabase, totalKeys } from '../../backup/backup-manifest.js';
+import { type BackupManifest, keysWithSpaces } from '../../backup/backup-manifest.js';
 import { BackupContents } from '../../backup/contents/backup-contents.js';
 import { type DamagedPoint, History } from '../../backup/history/history.js';
 import { prune, type Retention } from '../../backup/history/prune.js';
@@ -7,9 +7,9 @@ import { verifyObjects, withLocalBackup } from '../../backup/history/read-restor
 import { partsOf, type RestorePoint } from '../../backup/history/restore-point.js';
 import { type Side, sideOf } from '../../backup/history/sides.js';
 import { describeTorn, salvageShortfalls } from '../../backup/salvaged-text.js';
-import { keysOfPoint } from '../../backup/take/back-up.js';
+import { withKeysCounted } from '../../backup/take/back-up.js';
 import { describeDamage } from '../../backup/verify-backup.js';
-import { type DatabaseOwners, databaseName, ownedAs } from '../../model/database-names.js';
+import { databaseName, ownedAs } from '../../model/database-names.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
@@ -20,13 +20,19 @@ import {
   openTarget,
   parseRetention,
   readOptionsOf,
+  requireApplication,
   type SourceOptions,
+  timeText,
   whileLocked,
 } from './backup-target.js';
+import { listSpace } from './backups-of-space.js';
+import { spaceOption } from './database-option.js';
 
 interface BackupsOptions extends SourceOptions {
   readonly verify?: true;
   readonly prune?: Retention;
+  readonly app?: string;
+  readonly space?: string;
 }
 
 const SIDE_NOTES = { old: '(old side)', promoted: '(first since a promotion)' } as const;
@@ -35,6 +41,13 @@ const SIDE_NOTES = { old: '(old side)', promoted: '(first since a promotion)' } 
 export function registerBackups(program: Command, context: CliContext): void {
   const command = program.command('backups').description('list the restore points of a directory or of S3');
   addSourceOptions(command)
+    .addOption(new Option('--app <name>', 'show only the keys of this application').conflicts(['verify', 'prune']))
+    .addOption(
+      spaceOption('read the restore points, the newest first, and show the keys of this space').conflicts([
+        'verify',
+        'prune',
+      ]),
+    )
     .option('--verify', 'read one restore point whole; exits with 1 if it is damaged')
     .addOption(
       new Option('--prune <keep>', 'first remove those that `memdb backup --keep` would')
@@ -45,6 +58,7 @@ export function registerBackups(program: Command, context: CliContext): void {
       const target = await openTarget(options.from, options, context);
       const history = await History.require(target);
       if (options.verify) return verify(history, options, context);
+      if (options.space !== undefined) return listSpace(history, options.space, options, context);
       if (options.prune === undefined) return list(history, options, context);
       const warn = (text: string): void => context.report.note(`memdb: warning: ${text}`);
       const { removed } = await whileLocked(target, context, () =>
@@ -55,7 +69,7 @@ export function registerBackups(program: Command, context: CliContext): void {
     });
 }
 
-async function list(history: History, { at }: BackupsOptions, context: CliContext): Promise<void> {
+async function list(history: History, { at, app }: BackupsOptions, context: CliContext): Promise<void> {
   const listed = await history.points();
   const everyPoint = listed.filter((point): point is RestorePoint => !('damage' in point));
   const all = at === undefined ? listed : [await history.choose(at)];
@@ -63,29 +77,33 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
   const counting = { onRead: byteProgress(context, 'counting keys: read'), openSpool: openEncryptedScratchFile };
   const sizes = new Map<string, number>();
   const points: ReturnType<typeof pointJson>[] = [];
-  for (const point of all) {
-    if ('damage' in point) continue;
-    points.push(pointJson(point, await keysOfPoint(history, point, counting), sizes, sideOf(point, everyPoint)));
+  const rows: string[][] = [];
+  const uncounted: number[] = [];
+  if (app !== undefined) requireApplication(app, everyPoint);
+  for (const found of all) {
+    if ('damage' in found) continue;
+    const point = await withKeysCounted(history, found, counting);
+    const figures = figuresOf(point).filter(({ application }) => application === (app ?? application));
+    const shown = pointJson(point, sizes, sideOf(found, everyPoint));
+    const isUncounted = point.mainStores === undefined && point.keys?.[0] !== undefined;
+    if (isUncounted) uncounted.push(point.id);
+    const isUnknown = point.keys === undefined || (isUncounted && app !== undefined);
+    points.push(shown);
+    rows.push([
+      `${point.id}`,
+      timeText(point),
+      formatBytesCompact(shown.bytes),
+      formatBytesCompact(shown.newBytes),
+      point.recipients.length > 0 ? 'yes' : 'no',
+      isUnknown ? 'unknown' : `${figures.reduce((sum, { keys }) => sum + (keys ?? 0), 0)}`,
+      `${figuresText(figures)} ${shown.side === null ? '' : SIDE_NOTES[shown.side]}`.trim(),
+    ]);
     for (const { object, storedBytes } of partsOf(point)) sizes.set(object, storedBytes);
   }
-  const rows = points.map(({ id, completed, bytes, newBytes, recipients, keys, unfinished, side, applications }) => [
-    `${id}`,
-    completed.replace(/\.\d+Z$/, 'Z'),
-    formatBytesCompact(bytes),
-    formatBytesCompact(newBytes),
-    recipients.length > 0 ? 'yes' : 'no',
-    keys === null ? 'unknown' : `${totalKeys(keys)}`,
-    [
-      keysText(keys ?? {}, applications),
-      ...unfinished.map((database) => `${labelOf(applications, database)}=LOADING`),
-      side === null ? '' : SIDE_NOTES[side],
-    ]
-      .join(' ')
-      .trim(),
-  ]);
-  const names = new Set(points.flatMap(({ applications }) => applications.map(({ name }) => name)));
-  if (names.size > 0 && !context.report.json)
-    context.report.note(`memdb: db0 includes the main store of each application: ${[...names].join(', ')}`);
+  if (uncounted.length > 0 && !context.report.json)
+    context.report.note(
+      `memdb: ${uncounted.length} restore points, the last of which is ${uncounted.at(-1)}, have one count for database 0: db0 includes the main store of each application, and a space is one key. --verify --at ID counts them all`,
+    );
   for (const { damage } of damaged) context.report.note(`memdb: ${damage}`);
   for (const warning of history.warnings) context.report.note(`memdb: warning: ${warning}`);
   if (damaged.length > 0) context.exitCode = ExitCode.failed;
@@ -102,12 +120,7 @@ async function list(history: History, { at }: BackupsOptions, context: CliContex
 }
 
 /** `earlier` has the objects of the restore points before it. */
-function pointJson(
-  point: RestorePoint,
-  keys: KeysByDatabase | undefined,
-  earlier: ReadonlyMap<string, number>,
-  side: Side,
-) {
+function pointJson(point: RestorePoint, earlier: ReadonlyMap<string, number>, side: Side) {
   const { id, cluster, epoch, begun, completed, recipients, unfinished = [], applications = [] } = point;
   let [bytes, newBytes] = [0, 0];
   for (const { object, storedBytes } of partsOf(point)) {
@@ -124,20 +137,43 @@ function pointJson(
     bytes,
     newBytes,
     recipients,
-    keys: keys ?? null,
+    keys: keysWithSpaces(point) ?? null,
+    mainStores: point.mainStores ?? null,
     unfinished,
     applications,
   };
 }
 
-function labelOf(applications: DatabaseOwners, database: number): string {
-  return ownedAs(applications, database) ? databaseName(applications, database) : `db${database}`;
+/** The keys of a database or main store. They are undefined for a database that a restore had not finished. */
+interface Figure {
+  readonly label: string;
+  readonly application: string | undefined;
+  readonly keys: number | undefined;
 }
 
-function keysText(keys: KeysByDatabase, applications: DatabaseOwners): string {
-  return Object.entries(keys)
-    .map(([database, count]) => `${labelOf(applications, Number(database))}=${count}`)
-    .join(' ');
+function figuresOf({
+  keys = {},
+  mainStores,
+  unfinished = [],
+  applications,
+}: Pick<BackupManifest, 'keys' | 'mainStores' | 'unfinished' | 'applications'>): Figure[] {
+  const ofDatabase = (database: number, keys?: number): Figure => {
+    const application = ownedAs(applications, database)?.application;
+    return { label: application ? databaseName(applications, database) : `db${database}`, application, keys };
+  };
+  return [
+    ...(mainStores ?? []).map(({ application, keys }) =>
+      application === '' ? ofDatabase(0, keys) : { label: `${application}/main`, application, keys },
+    ),
+    ...Object.entries(keys)
+      .filter(([database]) => database !== '0' || mainStores === undefined)
+      .map(([database, count]) => ofDatabase(Number(database), count)),
+    ...unfinished.map((database) => ofDatabase(database)),
+  ];
+}
+
+function figuresText(figures: readonly Figure[]): string {
+  return figures.map(({ label, keys }) => `${label}=${keys ?? 'LOADING'}`).join(' ');
 }
 
 async function verify(history: History, options: BackupsOptions, context: CliContext): Promise<void> {
@@ -168,7 +204,7 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
     reading,
     async (backup) => new BackupContents(backup, counting),
   );
-  const { keys, databases, counters, torn } = contents.counts;
+  const { keys, databases, mainStores, counters, torn } = contents.counts;
   const applications = contents.logs.topology?.applications?.all;
   for (const key of contents.torn) report.note(`memdb: in a restore, ${describeTorn(key, applications)}`);
   const { damage } = contents.logs;
@@ -186,13 +222,14 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
   for (const shortfall of shortfalls) report.note(`memdb: ${shortfall}`);
   const isWhole = torn + shortfalls.length === 0;
   if (!isWhole) context.exitCode = ExitCode.failed;
-  const counts = `${keys} keys${keys === 0 ? '' : ` (${keysText(databases, applications)})`} and ${counters} counters`;
+  const counts = `${keys} keys${keys === 0 ? '' : ` (${figuresText(figuresOf({ keys: databases, mainStores, applications }))})`} and ${counters} counters`;
   report.result(
     {
       ...document,
       valid: hasSoundManifest && isWhole,
       decrypted: point.recipients.length > 0,
       keys: databases,
+      mainStores,
       counters,
       torn,
     },

@@ -73,7 +73,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'A restore does not look for its keys at its end.',
     workload: 'backup',
     file: 'dist/src/backup/restore/restore-writer.js',
-    find: 'await this.#checkPartitioned(writer, tally, refusedPartitioned);',
+    find: 'await this.#checkPartitioned(tally);',
     replace: '',
   },
   {

@@ -124,9 +124,21 @@ ${badDay('a-secret-has-leaked')} > rotated.env
 ${badDay('a-secret-has-leaked', 1)}
 eventually says authentication-failed as_shop node first.mjs
 mv rotated.env shop.env
-${badDay('somebody-deletes-data')}
+${badDay('a-tenant-loses-keys')}
+ssh 10.0.0.1 systemctl start memdb-backup.service
+tenant_points() { ${onMachine(badDay('a-tenant-loses-keys', 1))}
+}
+tenant_points | awk '{ print $1, $3 }' | diff - <(awk '{ print $1, $3 }' ${input(badDay('a-tenant-loses-keys', 2))}
+)
+${onMachine(badDay('a-tenant-loses-keys', 3))}
+says '^15$' memdb get credit:ada --app shop --space restored:acme
+${onMachine(badDay('a-tenant-loses-keys', 4))}
+says '^10$' memdb get credit:bob --app shop --space tenant:acme
+says '^40$' memdb get credit:ada --app shop --space tenant:acme
+says 'no space' memdb space size restored:acme --app shop
+${badDay('a-redis-database-is-flushed')}
 says 'no value' memdb get order:1 --app shop --database 0
-${onMachine(badDay('somebody-deletes-data', 1))}
+${onMachine(badDay('a-redis-database-is-flushed', 1))}
 says '^paid$' memdb get order:1 --app shop --database 0
 
 for host in 10.0.0.{2,5}; do ssh $host 'kill -9 $(<memdb.pid)'; done
