@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto';
+import { runInNewContext } from 'node:vm';
 import type { StandardSchema } from '@memdb/client';
 import { JsonCodec } from '@memdb/client/parts/databases/json-codec.js';
 import test from 'ava';
@@ -368,4 +369,86 @@ test('a Date under z.date() is refused with the way out, and issues of null are 
   );
   const lenient = { '~standard': { validate: (value: unknown) => ({ value, issues: null as never }) } };
   t.is(new JsonCodec(lenient).encode(1), '1');
+});
+
+const V1 = z.object({ version: z.literal(1), title: z.string(), owner: z.string(), price: z.number() });
+const V2 = V1.omit({ owner: true }).extend({
+  version: z.literal(2),
+  owners: z.array(z.string()),
+  level: z.int().optional(),
+  due: z.string().optional(),
+});
+const upgrade = ({ title, owner, price }: Omit<z.output<typeof V1>, 'version'>) => ({
+  version: 2 as const,
+  title,
+  price: price * 100,
+  owners: [owner],
+  level: 3,
+});
+const OLD = { version: 1, title: 'printer', owner: 'ada', price: 2 };
+
+test('an update of an old version reads back with its change, however the schema upgrades it', async (t) => {
+  const schemas = {
+    union: z.union([V2, V1.transform(upgrade)]),
+    strict: z.union([V2.strict(), V1.strict().transform(upgrade)]),
+    discriminated: z
+      .discriminatedUnion('version', [V1, V2])
+      .transform((one) => (one.version === 1 ? upgrade(one) : one)),
+    byVersion: z.preprocess((one: typeof OLD) => (one.version === 1 ? upgrade(one) : one), V2),
+    byField: z.preprocess((one: typeof OLD) => ('owner' in one ? upgrade(one) : one), V2),
+    caught: V2.catch(upgrade(OLD)),
+    asynchronous: z.union([V2, V1.transform(async (one) => upgrade(one))]),
+  };
+  const changes = [
+    { level: 1 },
+    { level: undefined },
+    { owners: ['ada', 'bob'] },
+    { owners: [] },
+    { price: 500 },
+    { due: 'May' },
+    { title: 'x' },
+  ];
+  for (const [name, schema] of Object.entries(schemas))
+    for (const change of changes) {
+      const text = await updated<object>(schema, OLD, (one) => ({ ...one, ...change }));
+      const expected = JSON.parse(JSON.stringify({ ...upgrade(OLD), ...change }));
+      t.deepEqual(await schema.parseAsync(JSON.parse(text)), expected, `${name}: ${text}`);
+    }
+  const hiding = await updated(schemas.union, { ...OLD, plan: 'paid' }, (one) => ({ ...one, level: 1 }));
+  t.like(JSON.parse(hiding), { version: 2, level: 1, plan: 'paid' });
+});
+
+test('an update of an old version is refused if the new version would convert the result again', async (t) => {
+  for (const price of [cents, z.number().transform((ms) => new Date(ms)), z.number().transform((n) => new Set([n]))]) {
+    const next = V2.extend({ price });
+    const schema = z.union([next, V1.transform((one) => next.parse(upgrade(one)))]);
+    for (const change of [{ level: 1 }, { due: 'May' }])
+      await t.throwsAsync(
+        updated(schema, OLD, (one) => ({ ...one, ...change })),
+        REFUSED,
+      );
+    t.like(JSON.parse(await updated(schema, OLD, (one) => ({ ...one, title: 'x' }))), { ...OLD, title: 'x' });
+  }
+});
+
+test('an object that shows no fields is not stored as an empty one', async (t) => {
+  class Secret {
+    readonly #text = 'x';
+    show() {
+      return this.#text;
+    }
+  }
+  class Empty {}
+  const secret = new (class extends Secret {})();
+  for (const schema of [undefined, z.any()]) {
+    const codec = new JsonCodec(schema);
+    for (const inner of [secret, Promise.resolve(1), new AbortController(), new Error('x')]) {
+      t.throws(() => codec.encode({ inner }), { code: 'bad-request', message: /in "inner"/ });
+      await t.throwsAsync(
+        updated(schema, { inner: {} }, () => ({ inner })),
+        { code: 'bad-request' },
+      );
+    }
+    t.is(codec.encode([{}, new Empty(), Object.create(null), runInNewContext('({})')]), '[{},{},{},{}]');
+  }
 });

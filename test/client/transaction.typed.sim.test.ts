@@ -109,3 +109,80 @@ staged(
     t.is(await data.get('new'), STORED);
   },
 );
+
+staged('a transaction upgrades a value by get, delete and set, and converts none twice', {}, async (t, { db }) => {
+  const data = db.atomic();
+  const Versioned = z.object({ version: z.int() }).transform(() => ({ version: 2 }));
+  const rewrite = (schema: z.ZodType) => async (tx: Transaction) => {
+    const value = await tx.json(schema).get('key');
+    tx.delete('key');
+    await tx.json(schema).set('key', value);
+  };
+  await data.set('key', '{"version":1}');
+  await data.transaction(rewrite(Versioned));
+  t.is(await data.get('key'), '{"version":2}');
+  await data.set('key', STORED);
+  for (const schema of [Plan, Plan.refine(async () => true)])
+    await t.throwsAsync(data.transaction(rewrite(schema)), { code: 'bad-request', message: /convert it twice/ });
+});
+
+staged("no object of the client becomes a key's or a value's text", {}, async (t, { db }) => {
+  const data = db.space('acme');
+  await using lock = await db.lock('lock');
+  const objects: ((tx: Transaction) => unknown)[] = [
+    (tx) => tx.add('last', 1),
+    (tx) => tx.get('last'),
+    (tx) => tx.json().get('last'),
+    (tx) => tx.list('l'),
+    (tx) => tx.list('l').size(),
+    () => data.hash('h'),
+    () => db.json(),
+    () => db.counter('c'),
+    () => db.election('e'),
+  ];
+  for (const make of objects)
+    for (const isKey of [true, false]) {
+      const write = async (tx: Transaction) => {
+        const one = make(tx);
+        if (isKey) tx.set(`ticket:${one}`, 'x');
+        else await tx.json().set('ticket', { one });
+        await one;
+      };
+      await t.throwsAsync(data.transaction(write), { code: 'bad-request' }, `${make}`);
+    }
+  for (const handle of [lock, data, db.atomic(), db.database(1)]) t.throws(() => `${handle}`, { code: 'bad-request' });
+  const sums = await data.transaction((tx) => [tx.add('last', 7), tx.add('last', 2n ** 60n)]);
+  t.is(`${sums[0]} ${JSON.stringify(sums)}`, '7 [7,"1152921504606846983"]');
+});
+
+staged('a transaction takes its bytes when it is given them', {}, async (t, { db }) => {
+  const data = db.space('acme');
+  const scratch = Buffer.alloc(2);
+  const filled = (text: string) => scratch.fill(text);
+  await data.setMany([
+    ['r0', 'zero'],
+    ['r1', 'one'],
+    ['d0', 'x'],
+    ['d1', 'x'],
+  ]);
+  const read = await data.transaction(async (tx) => {
+    const pending = [0, 1].map((at) => {
+      tx.set(filled(`s${at}`), scratch);
+      tx.add(filled(`a${at}`), 1);
+      tx.delete(filled(`d${at}`));
+      tx.list('list').pushLast(filled(`l${at}`));
+      tx.hash('hash').set(filled(`h${at}`), scratch);
+      return Promise.all([
+        tx.get(filled(`r${at}`)),
+        tx.json(z.int().refine(async () => true)).set(filled(`j${at}`), at),
+      ]);
+    });
+    filled('--');
+    return (await Promise.all(pending)).map(([value]) => value);
+  });
+  t.deepEqual(read, ['zero', 'one']);
+  const rows = await Array.fromAsync(data.range(), ({ key, value }) => `${key}=${value ?? ''}`);
+  t.is(rows.join(' '), 'a0=1 a1=1 hash= j0=0 j1=1 list= r0=zero r1=one s0=s0 s1=s1');
+  t.deepEqual(await data.list('list').range(0, -1), ['l0', 'l1']);
+  t.deepEqual([...(await data.hash('hash').getAll())].flat(), ['h0', 'h0', 'h1', 'h1']);
+});

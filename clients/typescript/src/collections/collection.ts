@@ -3,6 +3,7 @@ import { Scan, stuckCursorError } from '../calls/scan.js';
 import { expiryOf } from '../calls/settings.js';
 import type { OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import { refuseAsText } from '../request/no-text.js';
 import type { Command, Commands } from './collection-commands.js';
 import { arrayOf, type ReadReply, readBoolean, readNumber, readText } from './replies.js';
 
@@ -42,6 +43,10 @@ export abstract class Collection<Element> {
   protected readonly commands: Commands;
   protected readonly readElement: ReadReply<Element>;
   protected abstract readonly sizeCommand: string;
+
+  static {
+    refuseAsText(Collection.prototype, 'a collection', 'await one of its reads');
+  }
 
   constructor(commands: Commands, readElement: ReadReply<Element>) {
     this.commands = commands;

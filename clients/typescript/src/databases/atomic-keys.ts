@@ -45,6 +45,7 @@ import type {
   WriteOptions,
 } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
+import { refuseAsText } from '../request/no-text.js';
 import type { Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls, runCall } from '../request/tracing.js';
@@ -77,6 +78,7 @@ export abstract class AtomicKeys implements Keyspace {
   readonly #root: RootKey;
 
   static {
+    refuseAsText(AtomicKeys.prototype, 'a space or a database', 'use its name or its number');
     nameCalls(AtomicKeys.prototype, '', DATABASE_CALLS, (keys) => keys.#root.home);
   }
 

@@ -65,14 +65,14 @@ export class JsonCodec<Output, Input> {
     this.#schema = schema;
   }
 
-  /** The JSON that replaces a whole value. The schema judges it as a read will find it. */
-  encode(given: Input): string | Promise<string> {
+  /** The JSON that replaces a whole value. The schema judges it as a read will find it, and so may `checkRead`. */
+  encode(given: Input, checkRead?: (read: Shape) => void): string | Promise<string> {
     const text = exactJson(given, this.#schema !== undefined);
     if (this.#schema === undefined) return text;
     const draft = run(this.#draftOf(text, given));
-    if (!(draft instanceof JsonDraft)) return draft.then((accepted) => run(this.#withDefaults(accepted)));
+    if (!(draft instanceof JsonDraft)) return draft.then((accepted) => run(this.#withDefaults(accepted, checkRead)));
     draft.isSynchronous = true;
-    return run(this.#withDefaults(draft));
+    return run(this.#withDefaults(draft, checkRead));
   }
 
   decode(bytes: Uint8Array | undefined): Output | undefined | Promise<Output> {
@@ -125,7 +125,8 @@ export class JsonCodec<Output, Input> {
     });
   }
 
-  *#withDefaults(draft: JsonDraft): Steps<string> {
+  *#withDefaults(draft: JsonDraft, checkRead: ((read: Shape) => void) | undefined): Steps<string> {
+    checkRead?.(draft.read);
     yield* draft.storeDefaults();
     if (draft.unsteady !== undefined)
       throw badArgument(`the default of ${nameOf(draft.unsteady)} cannot be stored. ${UNSTEADY_ADVICE}`);
@@ -133,7 +134,26 @@ export class JsonCodec<Output, Input> {
   }
 
   *#updated(next: Input, merge: JsonMerge | undefined): Steps<Encoded<Output>> {
-    const text = merge?.merge(shapeOf(next)) ?? exactJson(next, true);
+    const shape = shapeOf(next);
+    const text = merge?.merge(shape) ?? exactJson(next, true);
+    const whole = merge?.edits.length ? wholeJson(next) : undefined;
+    try {
+      return yield* this.#merged(text, next, merge, whole);
+    } catch (error) {
+      if (!(error instanceof MemDbError) || whole === undefined) throw error;
+      // The stored JSON may be of an old version. If it can, the new one keeps the fields that the schema hides.
+      const outdated = differences(shapeOfJson(text), shapeOfJson(whole)).flatMap(({ path, other }) =>
+        other === undefined ? [] : { path, json: other.text },
+      );
+      for (const upgraded of new Set([edited(text, outdated), whole])) {
+        const read = yield* this.#tryRead(JSON.parse(upgraded));
+        if (read && differences(shape, read).length === 0) return { text: upgraded, value: read.value as Output };
+      }
+      throw error;
+    }
+  }
+
+  *#merged(text: string, next: Input, merge: JsonMerge | undefined, whole: string | undefined): Steps<Encoded<Output>> {
     const supplied = merge?.supplied ?? [];
     const read = supplied.length === 0 ? undefined : yield* this.#tryRead(JSON.parse(text));
     // A field that had a default may be required now, as in another member of a union.
@@ -147,6 +167,7 @@ export class JsonCodec<Output, Input> {
           next,
         );
     yield* draft.confirm(merge ?? NOTHING_MERGED);
+    yield* draft.confirmEdits(merge?.edits ?? [], whole);
     return { text: draft.text, value: draft.read.value as Output };
   }
 
@@ -184,6 +205,15 @@ export class JsonCodec<Output, Input> {
 }
 
 const NOTHING_MERGED = { unchanged: [], supplied: [], changed: [], dropped: [], suspects: [] };
+
+/** Undefined if JSON cannot hold it. */
+function wholeJson(value: unknown): string | undefined {
+  try {
+    return exactJson(value, true);
+  } catch {
+    return undefined;
+  }
+}
 
 function updatedWithoutSchema<Output>(next: unknown, merge: JsonMerge | undefined): Encoded<Output> {
   const whole = exactJson(next, false);

@@ -1,7 +1,7 @@
 import type { MemDbError } from '@memdb/protocol';
 import { badArgument } from '../request/failures.js';
 import { elementsOf, fieldsOf, matchElements, type Origin } from './json-origin.js';
-import { extraFields, nameOf, type Part, type Path, type Shape, shapeOfJson } from './json-shape.js';
+import { type Difference, extraFields, nameOf, type Part, type Path, type Shape, shapeOfJson } from './json-shape.js';
 import { exactJson, objectJson } from './json-text.js';
 
 /**
@@ -15,6 +15,8 @@ export class JsonMerge {
   readonly supplied: Part[] = [];
   /** What the function has put in the place of a part that it got. */
   readonly changed: Part[] = [];
+  /** What the function has changed, added or dropped: what it got there, and what it has returned. */
+  readonly edits: Difference[] = [];
   /** The fields that the function got, and has left out. */
   readonly dropped: Pick<Part, 'path'>[] = [];
   /** Stored fields that the function never saw, beside one that it has dropped. The schema may have renamed them. */
@@ -56,6 +58,8 @@ export class JsonMerge {
     }
     const isLeaf = next.fields === undefined && next.items === undefined;
     if (inPlace?.read !== undefined && (isLeaf || inPlace.stored === undefined)) this.changed.push(part);
+    if (isLeaf || inPlace?.read === undefined || inPlace.stored === undefined)
+      this.edits.push({ path, one: inPlace?.read, other: next });
     if (next.fields !== undefined) return this.#mergeFields(next.fields, origin, path);
     return next.items === undefined ? jsonOf(part) : this.#mergeElements(next.items, origin, path);
   }
@@ -64,7 +68,10 @@ export class JsonMerge {
     const before = fieldsOf(origin);
     const readNames = [...(origin.read?.fields?.keys() ?? [])];
     const dropped = readNames.filter((name) => !next.has(name));
-    for (const name of dropped) this.dropped.push({ path: [...path, name] });
+    for (const name of dropped) {
+      this.dropped.push({ path: [...path, name] });
+      this.edits.push({ path: [...path, name], one: before.get(name)?.read, other: undefined });
+    }
     const hasDropped = origin.read?.fields === undefined || dropped.length !== 0;
     const jsonOfField = (name: string): string | undefined => {
       const [shape, field, at] = [next.get(name), before.get(name), [...path, name]];

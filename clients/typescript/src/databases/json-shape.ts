@@ -18,6 +18,13 @@ export interface Part {
   readonly shape: Shape;
 }
 
+/** What two values have at one place. */
+export interface Difference {
+  readonly path: Path;
+  readonly one: Shape | undefined;
+  readonly other: Shape | undefined;
+}
+
 const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null } as const;
 /** An object with more is taken for a record, whose fields have one schema. */
 const [NAMED_OBJECTS_MAX, NAMED_FIELDS_MAX] = [16, 128];
@@ -80,11 +87,7 @@ export function hasPart(whole: Shape | undefined, { path, shape }: Part): boolea
 }
 
 /** The smallest parts in which two values differ, with what each has there. */
-export function differences(
-  one: Shape | undefined,
-  other: Shape | undefined,
-  path: Path = [],
-): { readonly path: Path; readonly one: Shape | undefined; readonly other: Shape | undefined }[] {
+export function differences(one: Shape | undefined, other: Shape | undefined, path: Path = []): Difference[] {
   if (one?.text === other?.text) return [];
   const [fields, otherFields, otherItems] = [one?.fields, other?.fields, other?.items];
   if (fields !== undefined && otherFields !== undefined)

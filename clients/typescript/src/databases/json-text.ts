@@ -28,11 +28,13 @@ export function exactJson(given: unknown, allowsToJson: boolean, outerName = '')
     const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
     const isLeftOut = value === undefined && given !== undefined && !Array.isArray(this);
     const isPlain = ['Object', 'Array', 'String', 'Boolean', 'Null'].includes(type) || Number.isFinite(value);
-    if (isLeftOut || (isPlain && value === converted)) return converted;
+    const isOpaque = type === 'Object' && hidesItsContents(value as object);
+    if (isLeftOut || (isPlain && !isOpaque && value === converted)) return converted;
     const what = value === undefined || typeof value === 'number' ? String(value) : `this ${type}`;
     const place = name || outerName;
+    const advice = type === 'Promise' ? 'await it' : 'convert it to text, a number, an array or a plain object';
     throw badArgument(
-      `JSON cannot hold ${what}${place && ` in ${JSON.stringify(place)}`}; convert it to text, a number, an array or a plain object.`,
+      `JSON cannot hold ${what}${place && ` in ${JSON.stringify(place)}`}${isOpaque ? ', which shows no fields' : ''}; ${advice}.`,
     );
   }
   try {
@@ -41,6 +43,15 @@ export function exactJson(given: unknown, allowsToJson: boolean, outerName = '')
   } catch (error) {
     throw error instanceof MemDbError ? error : badArgument(`JSON cannot hold the value: ${(error as Error).message}`);
   }
+}
+
+/** Whether JSON would have `{}` for an object that inherits methods or getters, and so may have private fields. */
+function hidesItsContents(value: object): boolean {
+  if (Object.keys(value).length !== 0) return false;
+  // `Object.prototype` of any realm ends the chain.
+  for (let one = Object.getPrototypeOf(value); one && Object.getPrototypeOf(one); one = Object.getPrototypeOf(one))
+    if (Reflect.ownKeys(one).some((name) => name !== 'constructor')) return true;
+  return false;
 }
 
 /** Deeper values, among them those with cycles, are left to the replacer. */

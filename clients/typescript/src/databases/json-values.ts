@@ -11,6 +11,7 @@ import type {
 } from '../options.js';
 import type { ManyResult } from '../request/batch.js';
 import { badArgument } from '../request/failures.js';
+import { refuseAsText } from '../request/no-text.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
@@ -46,6 +47,7 @@ export class JsonValues<Output, Input = Output> {
   readonly #whenReady: WhenReady;
 
   static {
+    refuseAsText(JsonValues.prototype, 'the result of json()', 'await its get(key)');
     nameCalls(
       JsonValues.prototype,
       'json.',
@@ -171,7 +173,10 @@ export class JsonValues<Output, Input = Output> {
    * the same `id`. Without an `id`, the first text that differs in all elements serves as one, or else the index. A
    * copy with another `id`, or in another array, is a new element, and so is all input for the schema.
    *
-   * It fails with `bad-request`, and writes nothing, where it would change more than `change` did. Examples are a
+   * If the stored JSON would keep a change from being read, as that of an old version does, the whole result is stored. The schema must
+   * then read that result unchanged. Hidden fields stay unless they prevent this.
+   *
+   * It fails with `bad-request`, and writes nothing, where it would change more or less than `change` did. Examples are a
    * change to a field that the schema has renamed, and an element with hidden fields that may be a copy or a new one.
    *
    * @example const { left } = await stock.update('tea', (item = { left: 0 }) => ({ left: item.left + 12 }));

@@ -37,6 +37,7 @@ import type {
 } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import type { ManyResult } from '../request/batch.js';
+import { refuseAsText } from '../request/no-text.js';
 import { scanRequest } from '../request/prepared-request.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
@@ -69,6 +70,7 @@ export class PartitionedDatabase implements Database {
   readonly #ranges: RangeSource;
 
   static {
+    refuseAsText(PartitionedDatabase.prototype, 'a database', 'use its number');
     nameCalls(PartitionedDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ store: number }));
   }
 

@@ -1,5 +1,4 @@
 import type { RespValue } from '@memdb/protocol';
-import { checkedBytes } from '../calls/arguments.js';
 import { Scan } from '../calls/scan.js';
 import { Collection } from '../collections/collection.js';
 import { type Command, type Commands, checkCollectionOptions } from '../collections/collection-commands.js';
@@ -9,6 +8,8 @@ import { arrayOf, type ReadReply, readBytes, readText } from '../collections/rep
 import { SetOf } from '../collections/set-of.js';
 import { SortedSet } from '../collections/sorted-set.js';
 import type { Value } from '../options.js';
+import { refuseAsText } from '../request/no-text.js';
+import { ownBytes } from './transaction-writes.js';
 
 /** What a transaction does for the handle of one collection. */
 export interface CollectionAccess {
@@ -73,16 +74,22 @@ function handleOf<Handle>(
     const result = reader[name]?.(...args) as Promise<unknown> | Scan<unknown, unknown>;
     if (result instanceof Scan) return handledScan(result);
     if (name.startsWith('pop')) access.require(result);
-    return handled(result);
+    return pendingRead(result);
   };
   const names = [Type, Collection].flatMap(({ prototype }) => Object.getOwnPropertyNames(prototype));
-  return Object.fromEntries(names.map((name) => [name, (...args: unknown[]) => callOf(name, args)])) as Handle;
+  const handle = Object.fromEntries(names.map((name) => [name, (...args: unknown[]) => callOf(name, args)]));
+  return refuseAsText(handle, 'a collection', 'await one of its reads') as Handle;
 }
 
 /** A conflict or a timeout rejects all reads of a request. A function that awaits them in turn sees only the first rejection. */
 export function handled<Result>(promise: Promise<Result>): Promise<Result> {
   promise.catch(noop);
   return promise;
+}
+
+/** A promise that the transaction's function gets. */
+export function pendingRead<Result>(promise: Promise<Result>): Promise<Result> {
+  return refuseAsText(handled(promise), 'a promise', 'await it');
 }
 
 function noop(): void {}
@@ -149,5 +156,5 @@ async function popMembers(access: CollectionAccess, count: Value | undefined): P
 }
 
 function checked([name, ...words]: Command): Command {
-  return [name, ...words.map((word: Value) => checkedBytes(word))];
+  return [name, ...words.map(ownBytes)];
 }

@@ -3,6 +3,7 @@ import { checkedKeyBytes, checkSignal } from '../calls/arguments.js';
 import { checkOptions, withLimitsOf } from '../calls/call-options.js';
 import type { Key, LockOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import { refuseAsText } from '../request/no-text.js';
 import { nameCalls } from '../request/tracing.js';
 import type { Lock } from './lock.js';
 import { type Locks, leaseMsOf } from './locks.js';
@@ -30,6 +31,7 @@ export class Election {
   readonly #calledName: Key;
 
   static {
+    refuseAsText(Election.prototype, 'an election', 'await its leader()');
     nameCalls(Election.prototype, 'election.', ['campaign', 'leader'], (handle) => ({ key: handle.#calledName }));
   }
 

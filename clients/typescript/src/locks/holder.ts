@@ -1,5 +1,6 @@
 import { MemDbError } from '@memdb/protocol';
 import { closedError } from '../request/failures.js';
+import { refuseAsText } from '../request/no-text.js';
 import type { Lease } from './lease.js';
 import type { Lock } from './lock.js';
 import type { Host, Party, Plan } from './plan.js';
@@ -24,6 +25,10 @@ export class Holder implements Lock, Party {
   #renewals: Set<Renewal> | undefined;
   #lastError: MemDbError | undefined;
   #released: Promise<void> | undefined;
+
+  static {
+    refuseAsText(Holder.prototype, 'a lock', 'use its token');
+  }
 
   /** `counter` is that of a version which begins with the lease's ticket. Each later holder sees a later one, so its token is greater. */
   constructor(host: Host, lease: Lease, counter: number) {
