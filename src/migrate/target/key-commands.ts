@@ -6,7 +6,7 @@ import { LONG_COMMANDS } from '../../model/long-commands.js';
 import { PLAIN_WRITE_MARK } from '../../model/plain-write-mark.js';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { errorOf, type Word, type Words } from '../replies.js';
-import { withRetries } from './attempt.js';
+import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 
 /** A Redis command without its key: the name, with the subcommand after a space, and the other arguments. */
 export type KeyCommand = readonly [name: string, ...rest: Word[]];
@@ -135,7 +135,13 @@ export class KeyCommands {
     return true;
   }
 
-  async #run(key: Uint8Array, commands: readonly Words[], isWrite: boolean, isLong: boolean): Promise<RespValue[]> {
+  async #run(
+    key: Uint8Array,
+    commands: readonly Words[],
+    isWrite: boolean,
+    isLong: boolean,
+    attempt = 1,
+  ): Promise<RespValue[]> {
     const { database, space, markerVersion } = this.atomic ?? {};
     const guard = markerVersion === undefined ? [] : [[UNCHANGED, RESTORE_MARKER, markerVersion]];
     const all: readonly Words[] = [...(isLong ? [[LONG_COMMANDS]] : []), ...guard, ...commands];
@@ -147,6 +153,9 @@ export class KeyCommands {
     const replies = await withRetries(() => sendCommands(this.#client, stored, words, isWrite, options)).catch(
       (error: unknown) => Promise.reject(isLong ? refusalOfLongRequest(error) : error),
     );
+    // A proposer turns away `memdb.root` and `memdb.adopt`, without any effect, while a thread runs the key's commands.
+    if (replies.length === 1 && errorOf(replies[0])?.startsWith('TRYAGAIN') && attempt < ATTEMPTS_MAX)
+      return this.#run(key, commands, isWrite, isLong, attempt + 1);
     if (guard.length !== 0 && replies.length === 0)
       throw new MarkerLostError(`another restore, or a flush, has emptied the database`);
     return replies.slice(-commands.length);
