@@ -29,7 +29,7 @@ export class Selection {
   readonly #movesNothing: boolean;
   /** Without an application: whether the first key for database 0 was of a main store. */
   #isZeroOfMainStore: boolean | undefined;
-  /** Whether the source has shown a line that is marked as one of a main store. */
+  /** Whether the source has shown a space, or a line that is marked as one of a main store. */
   #hasMainStore = false;
   #hasSpace = false;
   /** With `--database`, the source's database whose keys came first. */
@@ -140,7 +140,7 @@ export class Selection {
   async *select(lines: AsyncIterable<EntryOrRejection>): AsyncGenerator<EntryOrRejection, void, undefined> {
     for await (const line of lines) {
       const entry = 'entry' in line ? line.entry : undefined;
-      if (entry?.kind !== 'library' && entry?.isOfMainStore) this.#hasMainStore = true;
+      if (entry?.kind === 'space' || (entry?.kind !== 'library' && entry?.isOfMainStore)) this.#hasMainStore = true;
       if (entry?.kind === 'space') {
         const address = this.#addressOfSpace(entry.key);
         if (typeof address === 'string') yield { place: line.place, reason: address };
