@@ -43,11 +43,8 @@ export function beginsKey(entry: StoreEntry): boolean {
   return entry.kind === 'key' || entry.number === 1;
 }
 
-/** Whether there is nothing left to store of a string, a whole collection, or a space as far as it is known. */
-export function hasExpired(entry: StoreEntry, nowMs: number): boolean {
-  return (
-    (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs || (entry.kind === 'space' && entry.entries.length === 0)
-  );
+export function hasExpired({ expiresAtMs }: StoreEntry, nowMs: number): boolean {
+  return expiresAtMs !== undefined && expiresAtMs <= nowMs;
 }
 
 /** A part of what one key holds. */

@@ -77,15 +77,16 @@ export interface RootRecord {
   readonly expiresAtMs: number | undefined;
 }
 
-/** The parts of a space, without the keys that have expired. */
+/** The parts of a space, without the keys that have expired. Only with `keepsEmpty` has a space without keys a part, for its expiry. */
 export function partsOfSpaceRoot(
   { key, value, expiresAtMs }: RootRecord,
   pages: PageSource,
   nowMs: number,
+  keepsEmpty = false,
 ): Iterable<SpacePart> {
-  return partsOfSpace(
-    { key: key.slice(), expiresAtMs: ownExpiryOf(value, expiresAtMs) },
-    keysOfSpace(value.slice(), pages, nowMs),
+  const head = { key: key.slice(), expiresAtMs: ownExpiryOf(value, expiresAtMs) };
+  return partsOfSpace(head, keysOfSpace(value.slice(), pages, nowMs)).filter(
+    ({ entries }) => keepsEmpty || entries.length > 0,
   );
 }
 

@@ -38,7 +38,7 @@ export class SpaceBuilder {
   }
 }
 
-/** Yields nothing for a space without keys. */
+/** Yields nothing for a space that has neither keys nor an expiry. */
 export function* partsOfSpace(head: SpaceHead, entries: Iterable<KeyEntry>): Generator<SpacePart, void> {
   const builder = new SpaceBuilder(head);
   for (const entry of entries) {
@@ -46,5 +46,5 @@ export function* partsOfSpace(head: SpaceHead, entries: Iterable<KeyEntry>): Gen
     if (full !== undefined) yield full;
   }
   const last = builder.finish();
-  if (last.entries.length > 0) yield last;
+  if (last.entries.length > 0 || last.expiresAtMs !== undefined) yield last;
 }

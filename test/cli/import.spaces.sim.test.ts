@@ -62,14 +62,14 @@ staged('a key that a program writes during an import stays', { nodes: 3 }, async
     let count = 0;
     return (client: Client) => intercepted(client, (names) => names.includes(command) && write(++count));
   };
-  for (const [size, command, expected] of [
-    [3, 'memdb.commit', { b: 3, n: 1 }],
-    [2100, 'memdb.root', { a: 2100, n: 1 }],
+  for (const [size, command, nth, expected] of [
+    [3, 'memdb.commit', 1, { b: 3, n: 1 }],
+    [2100, 'memdb.root', 2, { a: 2100, n: 1 }],
   ] as const) {
     const name = `t${size}`;
     await run('import', keysOf(name, size, 'a'));
-    // The second such step comes after the import has compared the keys.
-    const late = writing(command, (count) => count === 2 && db.space(name).set('new', 'n'));
+    // This step comes after the import has compared the keys.
+    const late = writing(command, (count) => count === nth && db.space(name).set('new', 'n'));
     t.regex(await run('import', keysOf(name, size, 'b'), late), 'b' in expected ? /^0 / : /^1 .*such as "new"/);
     t.deepEqual(await values(name), expected);
   }
@@ -77,7 +77,7 @@ staged('a key that a program writes during an import stays', { nodes: 3 }, async
   const busy = writing('memdb.root', (count) => db.space('t2100').set('k0', `${count}`));
   t.regex(await run('import', keysOf('t2100', 2100, 'b'), busy), /^1 .*keeps writing/);
   const creating = writing('memdb.adopt', () => db.space('fresh').set('new', 'n'));
-  t.regex(await run('import', keysOf('fresh', 2100, 'b'), creating), /^1 .*taken its name meanwhile/);
+  t.regex(await run('import', keysOf('fresh', 2100, 'b'), creating), /^1 .*has been taken meanwhile/);
   t.deepEqual(await values('fresh'), { n: 1 });
 });
 
@@ -226,5 +226,47 @@ staged(
     t.deepEqual([await values('a'), await values('gone')], [{ v: 5 }, { v: 4 }]);
     t.is(await run('import --mirror --yes', file), '0 0 keys stored; 9 unchanged; 6 removed\n');
     t.deepEqual([await values('a'), await all(db.spaces())], [{ v: 3 }, ['a', 'b', 'new']]);
+  },
+);
+
+staged('an empty space is exported, imported, compared and mirrored with its expiry', {}, async (t, stage) => {
+  const [original, { db, memdb, run, values }] = [await application(stage, 'original'), await shop(stage)];
+  await original.db.space('trial').set('a', '1');
+  await original.db.space('trial').expire({ expiresAt: LATER });
+  await original.db.space('trial').delete('a');
+  const line = { store: 'main', space: 'trial', spaceExpiresAt: LATER.toISOString() };
+  for (const words of [['export'], ['export', '--space', 'trial']])
+    t.like(JSON.parse((await original.memdb(words)).text), { ...line, key: undefined });
+
+  t.regex(await run('compare', [line]), /^3 main store, space "trial": only in the source/);
+  t.is(await run('import', [line]), '0 0 keys stored (0 keys in 1 space)\n');
+  t.deepEqual([await values('trial'), await db.space('trial').expiresAt()], [{}, LATER]);
+  t.regex(await run('compare', [line]), /^0 /);
+  t.regex(await run('import', keysOf('trial', 1, 'v')), /^1 .*it has an expiry/);
+
+  await db.space('trial').set('new', 'n');
+  t.regex(await run('import', [line]), /^1 .*such as "new"/);
+  t.regex(await run('import --mirror --yes', [line]), /^0 .*; 1 removed/);
+  t.deepEqual([await values('trial'), await db.space('trial').expiresAt()], [{}, LATER]);
+
+  await db.atomic(0).set('job', 'stays');
+  const table = fileWith(`space,spaceExpiresAt,key,value\nother,${line.spaceExpiresAt},,\nother,,a,1\n`);
+  t.regex((await memdb(['compare', 'f'], table)).text, /space "trial": only in MemDB/);
+  t.like(await memdb(['import', 'f', '--mirror', '--yes'], table), { code: 0 });
+  t.deepEqual([await all(db.spaces()), await db.space('other').expiresAt()], [['other'], LATER]);
+  t.is(await db.atomic(0).get('job'), 'stays', 'a file of spaces is one of the main store');
+});
+
+staged(
+  'in format 9 an import refuses an empty space',
+  { nodes: 1, formats: new Map([['n1', 9]]) },
+  async (t, stage) => {
+    const { db, run } = await shop(stage);
+    const line = { space: 'trial', spaceExpiresAt: LATER };
+    t.regex(await run('import', [line]), /^1 .*needs cluster format 10/);
+    const gone = { ...line, key: 'otp', value: '7', expiresAt: new Date(stage.ports.clock.wallMs() - 60_000) };
+    t.is(await run('import', [gone]), '0 0 keys stored; 1 had expired\n');
+    t.regex(await run('compare', [gone]), /^0 /);
+    t.deepEqual(await all(db.keys()), []);
   },
 );

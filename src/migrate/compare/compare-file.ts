@@ -2,10 +2,11 @@ import { inParallel } from '@memdb/client/tools';
 import { byteText, type CounterParts, textBytes } from '@memdb/protocol';
 import { showValue } from '../../terminal/value-text.js';
 import { sides } from '../codecs/differences.js';
-import { type EntryOrRejection, hasExpired } from '../entry.js';
+import type { EntryOrRejection } from '../entry.js';
 import { addressOfId, idOf, type KeyAddress } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { COUNTERS_IN_FLIGHT } from '../target/counter-writer.js';
+import { hasEnded } from '../target/empty-spaces.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { pagesOfDatabase } from '../target/scan-database.js';
 import { readCounter } from '../target/set-counter.js';
@@ -27,7 +28,7 @@ const EQUAL: readonly Difference[] = [];
  * once. Returns the number of keys, with those in spaces.
  */
 export async function compareFile(options: FileOptions, lines: AsyncIterable<EntryOrRejection>): Promise<number> {
-  const { client, selection, timeoutMs, nowMs, onDifference } = options;
+  const { client, selection, timeoutMs, onDifference } = options;
   // Of several lines for one key the last counts, so differences are reported at the end.
   const differences = new KeyMap<readonly Difference[]>();
   const spaceSizes = new KeyMap<number>();
@@ -36,7 +37,7 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
   for await (const [line, stored] of besideStored(options, lines)) {
     const address = addressOfLine(line);
     const entry = keyEntryOf(line);
-    if (entry !== undefined && hasExpired(entry, nowMs())) continue;
+    if (entry !== undefined && hasEnded(entry, options)) continue;
     if (address !== undefined) {
       const isSkipped = 'otherType' in line && options.skipsOtherTypes;
       // The name is copied, so that a difference does not keep a large buffer of the source alive.

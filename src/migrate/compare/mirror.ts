@@ -2,12 +2,13 @@ import { deleteKeys } from '@memdb/client/tools';
 import { byteText } from '@memdb/protocol';
 import { showValue } from '../../terminal/value-text.js';
 import { partsOf } from '../collection-part.js';
-import { beginsKey, type EntryOrRejection, hasExpired, type KeyEntry, type SpacePart } from '../entry.js';
+import { beginsKey, type EntryOrRejection, type KeyEntry, type SpacePart } from '../entry.js';
 import { idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import type { Selection } from '../selection.js';
 import { partsOfSpace } from '../space-part.js';
 import { withRetries } from '../target/attempt.js';
+import { hasEnded } from '../target/empty-spaces.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-options.js';
@@ -51,7 +52,7 @@ export class Mirror {
       const id = idOf(entry);
       // The write of an earlier line may be under way.
       const stored = this.#seen.get(id) ? UNKNOWN : found;
-      const isExpired = hasExpired(entry, this.#options.nowMs());
+      const isExpired = hasEnded(entry, this.#options);
       if (!isExpired) this.#seen.set(id, true);
       if (entry.kind === 'space') yield* isExpired ? [line] : this.#changesOfSpace(place, entry, stored);
       else if (!(stored instanceof CollectionError) && isUnchanged(entry, stored)) this.unchanged++;

@@ -25,14 +25,15 @@ import { entryToJson } from './entry-json.js';
 
 export const SPACE_FIELD_NAMES: readonly string[] = ['space', 'spacebase64', 'spaceexpiresat'];
 
-/** A line for each key of a space. The first line of the space has its expiry. */
+/** A line for each key of a space. The first line of the space has its expiry, and for an empty space nothing else. */
 export function spaceToJson({ key, entries, number, expiresAtMs }: SpacePart, range: DatabaseRange): JsonObject[] {
   const space = { ...(!range.isAll && { store: 'main' }), ...bytesField('space', key) };
   const expiry = number === 1 && expiresAtMs !== undefined && { spaceExpiresAt: new Date(expiresAtMs).toISOString() };
+  if (entries.length === 0) return [{ ...space, ...expiry }];
   return entries.map((entry, at) => ({ ...space, ...(at === 0 && expiry), ...entryToJson(entry) }));
 }
 
-/** Makes a space with the one key of a line. Returns an error message if the fields are invalid. */
+/** Makes a space with the one key of a line, or with only its expiry. Returns an error message if the fields are invalid. */
 export function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: number): SpacePart | string {
   if (fields.has('space') === fields.has('spacebase64')) return 'it needs either space or spaceBase64';
   const key = bytesOfField(fields, 'space');
@@ -49,14 +50,16 @@ export function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   const expiresAtMs = time === undefined ? undefined : parseExpiresAtMs(time);
   if (typeof expiresAtMs === 'string') return `spaceExpiresAt "${time}" ${expiresAtMs}`;
   if (isCounter(fields)) return 'a space has no counters';
-  // The keys of a space may have the names of those of an atomic database.
   const own = [...fields].filter(([name]) => !SPACE_FIELD_NAMES.includes(name) && name !== 'store');
+  const mark = store === 'main' && { isOfMainStore: true as const };
+  const space = { kind: 'space', key, expiresAtMs, ...mark, entries: [], number: 1, hasMore: false } as const;
+  // A row of a table has a value even if its cell is empty.
+  if (expiresAtMs !== undefined && own.every(([name, text]) => name.startsWith('value') && text === '')) return space;
+  // The keys of a space may have the names of those of an atomic database.
   const inner = entryFromFields(new Map([...own, ['database', `${PARTITIONED_DATABASES}`]]), nowMs);
   if (typeof inner === 'string') return inner;
   if (inner.kind !== 'key' && inner.kind !== 'collection') return 'a space has only keys';
-  const mark = store === 'main' && { isOfMainStore: true as const };
-  const entries = [{ ...inner, database: undefined }];
-  return { kind: 'space', key, expiresAtMs, ...mark, entries, number: 1, hasMore: false };
+  return { ...space, entries: [{ ...inner, database: undefined }] };
 }
 
 /** The consecutive lines of one space. */

@@ -4,6 +4,7 @@ import type { SpacePart } from '../entry.js';
 import type { OpenedCollection } from '../read-collection.js';
 import { hasAllPages, hasDueKeys, partsOfSpaceRoot, type RootRecord, spaceBytesOf } from '../root-elements.js';
 import { clusterNowMs } from './cluster-clock.js';
+import { hasEmptySpaces } from './empty-spaces.js';
 import { CollectionError, KeyChangedError, KeyCommands } from './key-commands.js';
 import type { ReadOptions } from './read-options.js';
 import { NO_PAGES, RootCopies } from './root-copies.js';
@@ -48,5 +49,7 @@ async function copyParts(options: ReadOptions, key: Uint8Array): Promise<Iterabl
 async function partsOf(options: ReadOptions, record: RootRecord, pages: PageSource): Promise<Iterable<SpacePart>> {
   const needsClock = record.expiresAtMs || hasDueKeys(record.value, Number.POSITIVE_INFINITY);
   const nowMs = needsClock ? await clusterNowMs(options) : 0;
-  return record.expiresAtMs && record.expiresAtMs <= nowMs ? [] : partsOfSpaceRoot(record, pages, nowMs);
+  return record.expiresAtMs && record.expiresAtMs <= nowMs
+    ? []
+    : partsOfSpaceRoot(record, pages, nowMs, hasEmptySpaces(options));
 }

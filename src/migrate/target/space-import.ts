@@ -1,7 +1,8 @@
 import { showValue } from '../../terminal/value-text.js';
-import { beginsKey, hasExpired, type SpacePart } from '../entry.js';
+import { beginsKey, type SpacePart } from '../entry.js';
 import { idOf } from '../key-address.js';
 import { commitSpace } from './commit-space.js';
+import { hasEmptySpaces, hasEnded } from './empty-spaces.js';
 import { CollectionError, KeyCommands, orThrow } from './key-commands.js';
 import { KeyWriter } from './key-writer.js';
 import { type GuardOptions, SpaceGuard } from './space-guard.js';
@@ -48,7 +49,7 @@ export class SpaceImport implements PartWriter {
 
   async add(part: SpacePart): Promise<undefined> {
     this.#keys += part.entries.filter(beginsKey).length;
-    const isExpired = hasExpired(part, this.#options.nowMs());
+    const isExpired = hasEnded(part, this.#options);
     try {
       if (isExpired) await this.discard();
       else if (this.#problem === undefined) await this.#take(part);
@@ -69,13 +70,12 @@ export class SpaceImport implements PartWriter {
 
   async #take(part: SpacePart): Promise<void> {
     const options = this.#options;
-    // A new small space, which is the common case, takes one request.
-    if (!options.isDryRun && (await commitSpace(this.#commands, part, 'create', options)))
-      return this.#countStored(part);
     const guard = this.#guard ?? (await SpaceGuard.open(options, part.key));
     this.#guard = guard;
     guard.add(part);
     const { action } = guard;
+    if (part.entries.length === 0 && action !== 'merge' && action !== 'keep' && !hasEmptySpaces(options))
+      throw new CollectionError('it has an expiry and no key, which needs cluster format 10');
     const removed = part.hasMore ? 0 : await guard.check(part).catch((error: unknown) => this.#giveUp(error));
     if (options.isDryRun) this.#counts.removed += removed;
     else if (action === 'keep') this.#counts.kept += part.hasMore ? 0 : this.#keys;
@@ -99,12 +99,12 @@ export class SpaceImport implements PartWriter {
       const confirm = action === 'overwrite' ? () => guard.confirm(part) : undefined;
       isStored = await this.#staged.add(part, action !== 'create', confirm);
     }
-    if (isStored === false) throw new CollectionError('a program has taken its name meanwhile; try again');
+    if (isStored === false) throw new CollectionError('its name has been taken meanwhile; try again');
     return isStored === true;
   }
 
   #countStored({ unchangedKeys = 0 }: SpacePart, removed = 0): void {
-    this.#counts.spaces += Number(this.#keys > unchangedKeys);
+    this.#counts.spaces += Number(this.#keys > unchangedKeys || this.#keys === 0);
     this.#counts.stored += this.#keys - unchangedKeys;
     this.#counts.removed += removed;
   }

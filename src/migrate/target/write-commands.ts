@@ -8,6 +8,8 @@ import { type KeyCommand, withKey } from './key-commands.js';
 
 /** The Redis commands that rebuild a key. */
 
+const PLACEHOLDER = 'memdb-staging:empty';
+
 /** Without elements, a stream must not exist yet. */
 export function addCommands(type: PartType, elements: readonly Element[]): readonly KeyCommand[] {
   const { add, createEmpty = [] } = TYPE_CODECS[type];
@@ -88,10 +90,14 @@ export function spaceExpiryCommands(space: SpacePart, nowMs: number): Words[] {
  */
 export function spaceCommit(space: SpacePart, drops: boolean, nowMs: number): Words | undefined {
   if (space.hasMore || space.number > 1 || !space.entries.every(fitsCommit)) return undefined;
+  // Only a space that exists takes an expiry, so an empty one has a key for that moment.
+  const isEmpty = space.entries.length === 0;
   const writes: Words[] = [
     ...(drops ? [[SpaceCommand.drop]] : []),
     ...space.entries.flatMap((entry) => innerCommands(entry, nowMs)),
+    ...(isEmpty ? [['set', PLACEHOLDER, '']] : []),
     ...spaceExpiryCommands(space, nowMs),
+    ...(isEmpty ? [['del', PLACEHOLDER]] : []),
   ];
   return ['memdb.commit', ...writes.flatMap((words) => [words.length, ...words])];
 }
