@@ -213,6 +213,25 @@ staged('a space is whole or absent after an interruption at any write, and after
   await small.settle(restore());
 });
 
+test.serial(
+  'a space whose keys have expired since the backup keeps its expiry, unless the cluster cannot',
+  async (t) => {
+    const stage = new BackupStage(1, { awaits: true });
+    const trial = stage.db.space('trial');
+    await stage.settle(trial.set('otp', '7', { ttlMs: 5000 }).then(() => trial.expire({ ttlMs: 3_600_000 })));
+    const expiresAt = await stage.settle(trial.expiresAt());
+    await stage.backup();
+    await stage.settle(trial.drop().then(() => stage.pause(6000)));
+    t.like(await stage.restore(), { keys: 0, spaces: 1, expired: 1, shortfalls: [] });
+    t.deepEqual(await stage.settle(Promise.all([trial.expiresAt(), all(trial.keys())])), [expiresAt, []]);
+
+    const older = new BackupStage(2, { awaits: true, formats: new Map([['n1', 9]]) });
+    await older.settle(older.pause(7000));
+    t.like(await older.restore({ target: stage.target() }), { shortfalls: ['1 values are not restored'] });
+    t.regex(older.warnings.join(), /"trial".*needs cluster format 10/);
+  },
+);
+
 staged('an overwrite puts no string or collection in the place of a space', {}, async (t, stage) => {
   const { db } = stage;
   await Promise.all([db.set('a', 'v'), db.hash('b').set('f', 'v'), db.set('c', 'v')]);

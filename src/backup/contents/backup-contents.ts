@@ -1,4 +1,4 @@
-import { SerialContent } from '@memdb/protocol';
+import { capabilitiesOf, formatOf, SerialContent } from '@memdb/protocol';
 import { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { Entry } from '../../collections/entry.js';
 import type { PageSource } from '../../collections/page-reader.js';
@@ -61,6 +61,8 @@ export class BackupContents {
   readonly torn: Uint8Array[] = [];
   readonly #part: RestorePart;
   readonly #nowMs: () => number;
+  /** Whether a space with an expiry has outlasted its keys in the cluster of the backup. */
+  readonly #hasEmptySpaces: boolean;
   readonly #totals: CounterTotals;
   /** For each file, a bit for each record: whether it is to be restored. */
   readonly #chosen: readonly Uint8Array[];
@@ -80,6 +82,7 @@ export class BackupContents {
       },
       progressOf?.('read'),
     );
+    this.#hasEmptySpaces = capabilitiesOf(this.logs.topology ? formatOf(this.logs.topology) : 0).emptySpaces;
     this.#chosen = this.logs.files.map(({ records }) => new Uint8Array(Math.ceil(records / 8)));
     let [deleted, counters] = [0, 0];
     index.eachNewest(
@@ -158,7 +161,7 @@ export class BackupContents {
     return expiresAtMs !== undefined && expiresAtMs <= this.#nowMs();
   }
 
-  /** A space ends with its last key, which its record need not tell. */
+  /** A space without an expiry ends with its last key, which its record need not tell. */
   #isEmptied(record: DescribedRecord, file: number): boolean {
     if (!isSpace(record) || !hasDueKeys(record.value, this.#nowMs())) return false;
     for (const _ of this.#entriesOf(record, file)) return false;
@@ -169,7 +172,7 @@ export class BackupContents {
     const { key, value, expiresAtMs, serial } = record;
     if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
     return isSpace(record)
-      ? partsOfSpaceRoot({ key, value, expiresAtMs }, this.#pagesOf(file), this.#nowMs())
+      ? partsOfSpaceRoot({ key, value, expiresAtMs }, this.#pagesOf(file), this.#nowMs(), this.#hasEmptySpaces)
       : this.#partsOfCollection(record, file);
   }
 

@@ -1,5 +1,7 @@
 import { beginsKey, type SpacePart } from '../../migrate/entry.js';
 import type { KeyAddress } from '../../migrate/key-address.js';
+import { hasEmptySpaces } from '../../migrate/target/empty-spaces.js';
+import { CollectionError } from '../../migrate/target/key-commands.js';
 import { KeyWriter } from '../../migrate/target/key-writer.js';
 import type { PartWriter, WriteOptions } from '../../migrate/target/write-options.js';
 
@@ -25,6 +27,8 @@ export class RestoredSpace implements PartWriter {
   }
 
   async add(part: SpacePart): Promise<undefined> {
+    if (part.entries.length === 0 && !hasEmptySpaces(this.#options))
+      throw new CollectionError('it has an expiry and no key, which needs cluster format 10');
     const whole = this.#whole;
     this.#keys += part.entries.filter(beginsKey).length;
     await whole.add(part);
