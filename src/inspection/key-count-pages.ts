@@ -11,10 +11,10 @@ import { FoundRecord } from '../storage/index/found-record.js';
 import { PARTITION_END_POSITION } from '../storage/index/hash-table.js';
 import type { Store } from '../storage/store.js';
 
-/** The work of one page, about two milliseconds, in slots of the index. */
-const PAGE_WORK = 8192;
+/** The work of one page, about two milliseconds, in keys. */
+const PAGE_WORK = 2048;
 /** What a look at an empty part of the index costs, what opening a space does, and how much of its fuel makes one more. */
-const [WINDOW_WORK, SPACE_WORK, FUEL_PER_WORK] = [16, 32, 50];
+const [WINDOW_WORK, SPACE_WORK, FUEL_PER_WORK] = [4, 16, 200];
 const NO_BYTES = new Uint8Array(0);
 
 /** Counts some of the keys of database 0 that this node holds, from a place of a scan on. `nowMs` is the wall clock. */

@@ -126,12 +126,12 @@ test.serial(
     const large = db.space('shop:large');
     await stage.settle(
       Promise.all([
-        db.setMany(entries(12_000, 'shop:k')),
+        db.setMany(entries(4000, 'shop:k')),
         db.setMany(entries(7, 'shopping:')),
         db.set('shop:brief', 'v', { ttlMs: 1000 }),
         large.setMany(entries(1500, 'k')),
         ...entries(200, 'lasting').map(([key]) => large.set(key, 'v', { ttlMs: 3_600_000 })),
-        ...entries(400, 'shop:t').map(([name]) => db.space(name).setMany(entries(2, 'k'))),
+        ...entries(250, 'shop:t').map(([name]) => db.space(name).setMany(entries(2, 'k'))),
       ]),
     );
     await stage.fill(3, 'shop:', 5);
@@ -140,7 +140,7 @@ test.serial(
     t.deepEqual((await stage.backup()).manifest.mainStores, [
       { application: '', keys: 7 },
       { application: 'blog', keys: 300 },
-      { application: 'shop', keys: 14_500 },
+      { application: 'shop', keys: 6200 },
     ]);
   },
 );
