@@ -20,7 +20,8 @@ import { fuelToStore, type Sliced } from './work.js';
 import { PageTooLongError } from './working-set.js';
 
 /** The first letters of the tree's two ranges (docs/design/log-format.md#spaces). */
-const [BY_EXPIRY, BY_NAME] = ['e', 'k'];
+export const SpaceRange = { byExpiry: 'e', byName: 'k' } as const;
+const { byExpiry: BY_EXPIRY, byName: BY_NAME } = SpaceRange;
 /** The name that stands for the page of a collection until its round writes it. */
 const UNWRITTEN = '';
 const ABSENT: Entry = Entry.absent();
