@@ -515,7 +515,7 @@ class ClusterTest {
     engine.open();
     List<LockRequests.Edit> joins = IntStream.range(0, 3)
         .mapToObj(at -> new LockRequests.Edit(LockRequests.Verb.JOIN, LockTicket.create(engine, 100))).toList();
-    var edit = LockRequests.edit(Arguments.bytes("dead"), joins, engine.connections.format);
+    var edit = LockRequests.edit(Arguments.bytes("dead"), joins);
     var join = new SerialCall<>(engine, edit, 60_000);
     assertEquals(3, join.await().orElseThrow().holders().size());
     engine.close();

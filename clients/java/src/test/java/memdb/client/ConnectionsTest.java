@@ -192,7 +192,7 @@ class ConnectionsTest extends WithFakeNodes {
     cluster = new FakeCluster(1, 1);
     cluster.format = Wire.FORMAT_OLDEST - 1;
     CompletableFuture<MemDb> opened = open(MemDb.builder(FakeCluster.url(cluster.nodes)));
-    Checks.says("has format 7", failure(ErrorCode.UNSUPPORTED_VERSION, Outcome.NOT_APPLIED, opened));
+    Checks.says("has format 8", failure(ErrorCode.UNSUPPORTED_VERSION, Outcome.NOT_APPLIED, opened));
   }
 
   @Test

@@ -164,6 +164,9 @@ class CursorTest extends WithFakeNodes {
     FakeNode.Asked last = asked(1);
     assertEquals("z=", last.entry());
     last.confirm();
+    FakeNode.Asked drop = asked(1);
+    assertEquals(Wire.SPACE_EXECUTE, drop.opcode());
+    drop.refuse(ErrorCode.WRONG_TYPE, Outcome.NOT_APPLIED);
     assertEquals(1, Checks.result(count));
     assertNothingMoreIsSent();
   }

@@ -21,7 +21,7 @@ final class FakeCluster {
   volatile int partitions = 1;
   /** With it, all partitions prefer node 1. */
   volatile boolean hasOneOrder;
-  volatile int format = Wire.FORMAT_OLDEST;
+  volatile int format = Wire.FORMAT_HIGHEST;
   volatile long epoch = 1;
   volatile long counter = 1000;
 
@@ -50,7 +50,8 @@ final class FakeCluster {
         .map(node -> Objects.requireNonNullElse(node.advertised, node.address()).getBytes(US_ASCII)).toList();
     int zoneBytes = members.stream().mapToInt(node -> node.zone.length()).sum();
     int nodeBytes = addresses.stream().mapToInt(address -> 30 + address.length + 2 * partitions).sum();
-    BodyWriter body = new BodyWriter(32 + 31 + zoneBytes + nodeBytes)
+    byte[] digits = Integer.toString(format).getBytes(US_ASCII);
+    BodyWriter body = new BodyWriter(32 + 30 + digits.length + zoneBytes + nodeBytes)
         .u32(epoch).u64(id).u64(founding).zeros(4).u32(partitions).u16(members.size()).u16(members.size());
     for (int at = 0; at < members.size(); at++) {
       body.u16(members.get(at).number).zeros(20).u16(addresses.get(at).length).bytes(addresses.get(at)).zeros(2);
@@ -60,7 +61,7 @@ final class FakeCluster {
       int first = hasOneOrder ? 0 : partition;
       for (int at = 0; at < members.size(); at++) body.u16(members.get((first + at) % members.size()).number);
     }
-    body.u16(members.size()).u16(0).u16(1).zeros(14).u16(6).bytes("format".getBytes(US_ASCII)).u16(1).u8('0' + format);
-    return body.finish();
+    body.u16(members.size()).u16(0).u16(1).zeros(14).u16(6).bytes("format".getBytes(US_ASCII));
+    return body.u16(digits.length).bytes(digits).finish();
   }
 }

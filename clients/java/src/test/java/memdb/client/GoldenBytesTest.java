@@ -209,7 +209,7 @@ class GoldenBytesTest {
     Handshake own =
         new Handshake("k1", counting(0), identity, cluster, into -> System.arraycopy(random.remove(), 0, into, 0, 32));
     byte[] ofClient = new BodyWriter(120)
-        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 131_072 + 262_144 + 8_388_608)
+        .u8(1).u8(Wire.FORMAT_HIGHEST).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 131_072 + 262_144 + 8_388_608)
         .bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
         .bytes(Arrays.copyOfRange(hello, 52, 118)).u16(0)
         .finish();

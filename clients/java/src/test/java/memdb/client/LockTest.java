@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.List;
+import java.util.Locale;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
@@ -119,13 +120,14 @@ class LockTest extends WithFakeNodes {
   }
 
   private FakeNode.Asked edit(String verb) {
-    FakeNode.Asked asked = next(Wire.EXECUTE);
-    assertTrue(Arguments.text(asked.body()).contains("\"verb\":\"" + verb), verb);
+    FakeNode.Asked asked = next(Wire.CHANGE);
+    int digit = LockRequests.Verb.valueOf(verb.toUpperCase(Locale.ROOT)).ordinal();
+    assertTrue(Arguments.text(asked.body()).endsWith(digit + ticketOf(asked)), verb);
     return asked;
   }
 
   private static String ticketOf(FakeNode.Asked edit) {
-    return Arguments.text(edit.body()).replaceFirst("(?s).*\"ticket\":(.*)}]", "$1");
+    return Arguments.text(edit.body()).replaceFirst("(?s).*\\d(\\{\".*})", "$1");
   }
 
   private void grant(FakeNode.Asked edit) {
@@ -134,9 +136,9 @@ class LockTest extends WithFakeNodes {
 
   private void answer(FakeNode.Asked edit, String line) {
     long before = db.statistics().succeeded();
-    byte[] reply = Arguments.bytes("$" + line.length() + "\r\n" + line + "\r\n");
+    byte[] reply = Arguments.bytes(line);
     BodyWriter stamp = new BodyWriter(24 + reply.length).u64(7).u32(1);
-    edit.reply(0, stamp.u32(1).u32(1).u32(reply.length).bytes(reply).finish());
+    edit.reply(0, stamp.u8(1).u8(1).zeros(10).bytes(reply).finish());
     untilStatistics("the answer is read", statistics -> statistics.succeeded() > before);
   }
 }

@@ -23,11 +23,8 @@ class RepeatTest extends WithFakeNodes {
 
   private CompletableFuture<Void> call;
 
-  private int format = Wire.FORMAT_OLDEST;
-
   private void connect(UnaryOperator<ClientBuilder> settings) {
     cluster = new FakeCluster(1, 3);
-    cluster.format = format;
     result(open(settings.apply(MemDb.builder(FakeCluster.url(cluster.nodes)))));
     untilStatistics("all nodes are connected", statistics -> statistics.connections() == 3);
   }
@@ -292,6 +289,7 @@ class RepeatTest extends WithFakeNodes {
     node(1).isMute = true;
     async.counter("n").delete();
     async.counter("n").add(5);
+    asked(1).reply(0, new byte[] {2});
     FakeNode.Asked deletion = asked(1);
     tick(1000);
     assertEquals(List.of(), List.copyOf(cluster.requests));
@@ -301,7 +299,6 @@ class RepeatTest extends WithFakeNodes {
 
   @Test
   void theDeletionOfACounterWithoutPlainAddsIsRepeatedBeforeALaterAdd() {
-    format = 9;
     connect();
     CompletableFuture<Void> deletion = async.counter("n").delete();
     async.counter("n").add(5);
@@ -519,7 +516,8 @@ class RepeatTest extends WithFakeNodes {
     add.confirm();
     counter.get();
     assertEquals(List.of(3, 3), List.of((int) add.body()[0], (int) asked(1).body()[0]));
-    failure(ErrorCode.BAD_REQUEST, Outcome.NOT_APPLIED, counter.add(1));
+    async.counter("other", Consistency.ALL).add(1);
+    assertTrue((asked(1).body()[1] & CounterTerms.OPTION_ALL) != 0);
     failure(ErrorCode.BAD_REQUEST, Outcome.NOT_APPLIED, async.counter("n", Consistency.SERIAL).addPlain(1));
   }
 }

@@ -21,12 +21,14 @@ class RetryTest extends WithFakeNodes {
   }
 
   @Test
-  void theDeletionOfACounterIsNotRepeatedAfterAnUnknownOutcome() {
+  void theDeletionOfACounterWithPlainAddsIsNotRepeatedAfterAnUnknownOutcome() {
     connect(3);
     CompletableFuture<Void> refused = async.counter("n").delete();
+    asked(1).reply(0, new byte[] {2});
     asked(1).refuse(ErrorCode.TIMEOUT, Outcome.UNKNOWN);
     Checks.failure(ErrorCode.TIMEOUT, Outcome.UNKNOWN, refused);
     CompletableFuture<Void> lost = async.counter("n").delete();
+    asked(1).reply(0, new byte[] {2});
     asked(1).drop();
     Checks.failure(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN, lost);
     assertNothingMoreIsSent();
