@@ -189,7 +189,8 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
 
     A value that the cluster refuses is named, and stops no other. The restore of a salvage exits with 1 if some
     partition had no copy left, or only damaged ones. With --json, "shortfalls" has each reason for the exit code 1,
-    and "missing", "differing" and "countersDiffering" have the numbers.
+    and "missing", "differing" and "countersDiffering" have the numbers. All numbers of keys include those inside
+    spaces. "removed" counts the newer keys of spaces that --overwrite has removed.
 
     A restore keeps its restore point from being pruned, for up to a day. It warns if it cannot, because it may not
     write to the target.`,

@@ -381,6 +381,11 @@ seeded('a flush through Sentinel and TLS is named in log, metrics and backups, a
   t.is(await db.get('only-main'), undefined);
   t.regex(await text(`restore ${from} --at 1 --app shop --store main --merge`), /^1 keys and 0 counters restored/);
   t.is(await db.get('only-main'), '1');
+  t.regex(await text(`restore ${from} --at 1 --app shop --merge-spaces`), /^0 keys and 0 counters restored/);
+  t.regex(await text(`backups ${from} --at 1 --app shop`), /\n1 .* no +\d+ +shop\/main=\d+( shop\/\d=\d+)+\n$/);
+  t.regex(await errors(`backups ${from} --app shop --space none`, 3), /has the space "none"\n$/);
+  for (const option of ['--verify', '--prune 1'])
+    t.regex(await errors(`backups ${from} --app shop ${option}`, 2), /cannot be used with/);
 });
 
 seeded('reports name the databases of applications, and can show one application alone', async (t) => {

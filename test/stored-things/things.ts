@@ -7,7 +7,7 @@ import { NO_LIBRARIES } from '../../src/redis/commands/functions/libraries.js';
 import { StoredLibraries } from '../../src/redis/commands/functions/stored-libraries.js';
 import { ClientDatabase } from '../../src/remote-redis/client-database.js';
 
-/** The rows of the table in `tools.sim.test.ts`: each kind of thing that a cluster stores. */
+/** The rows of the table in `tools.sim.long.test.ts`: each kind of thing that a cluster stores. */
 
 /** Where a thing is stored. */
 export interface Site {

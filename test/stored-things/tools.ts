@@ -1,6 +1,6 @@
 import type { Thing } from './things.js';
 
-/** The columns of the table in `tools.sim.test.ts`: each tool, with each of its options. */
+/** The columns of the table in `tools.sim.long.test.ts`: each tool, with each of its options. */
 
 /** A thing is as its backup and its export have it, `changed` since then, or `lost`. A `merged` space is changed, but lacks no key. */
 export type State = 'intact' | 'changed' | 'lost' | 'merged';
@@ -20,6 +20,9 @@ export interface Cell {
   /** An export with these options is the file `keys.jsonl`. Default: one without options. */
   readonly exported?: string;
 }
+
+/** A restore into a cluster that has nothing. */
+export const WHOLE_RESTORE = 'restore --from B --at 1 --keep-secrets';
 
 /** The names of all things begin so. */
 export const PREFIX = 'thing';
