@@ -4,6 +4,8 @@ const FIRST_FORMATS = {
   emptySpaces: 10,
   /** No scan lists the key that stores an atomic database, and no deletion ends it. Earlier tools find and flush databases that way. */
   hiddenDatabaseKeys: 10,
+  /** The tree of a space has marks, and may have indexes and jobs. Nodes offer its changes, guards of ranges, and pins. */
+  markedSpaces: 10,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

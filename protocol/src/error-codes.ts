@@ -37,6 +37,7 @@ export const ErrorCode = {
   'serial-key': 40,
   'not-supported': 41,
   'operation-forgotten': 42,
+  'snapshot-lost': 43,
   'wrong-cluster': 50,
   'duplicate-node': 51,
   'same-node': 52,
@@ -44,6 +45,8 @@ export const ErrorCode = {
   aborted: 61,
   'queue-full': 62,
   'out-of-bounds': 63,
+  duplicate: 64,
+  'index-building': 65,
 } as const;
 export type ErrorCodeName = keyof typeof ErrorCode;
 
@@ -86,6 +89,7 @@ const DEFAULTS_BY_CODE: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
   'serial-key': NOT_APPLIED_PERMANENT,
   'not-supported': NOT_APPLIED_PERMANENT,
   'operation-forgotten': UNKNOWN_OUTCOME_PERMANENT,
+  'snapshot-lost': NOT_APPLIED_PERMANENT,
   'wrong-cluster': NOT_APPLIED_PERMANENT,
   'duplicate-node': NOT_APPLIED_PERMANENT,
   'same-node': NOT_APPLIED_PERMANENT,
@@ -93,6 +97,8 @@ const DEFAULTS_BY_CODE: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
   aborted: UNKNOWN_OUTCOME_PERMANENT,
   'queue-full': NOT_APPLIED_RETRYABLE,
   'out-of-bounds': NOT_APPLIED_PERMANENT,
+  duplicate: NOT_APPLIED_PERMANENT,
+  'index-building': NOT_APPLIED_RETRYABLE,
 };
 
 /** The outcome and retryability of an error that does not state its own. */

@@ -25,6 +25,20 @@ export const CHILDLESS_PAGE_PREFIX: string = encodeLittleEndianAsLatin1(0, CHILD
 /** Estimated encoded size of an inner node's entry, without its key: the child's page name and three varints. */
 export const INNER_ENTRY_OVERHEAD_BYTES: number = PAGE_NAME_BYTES + 7;
 
+/** Estimated encoded size of the marks of an entry. */
+export const MARKS_BYTES = 3;
+/** Precedes a node with marks. As a node it would be an inner one without children, which does not exist. */
+const HAS_MARKS = '\x01';
+
+/**
+ * What the nodes of a space know about changes (docs/design/changes.md#marks). In a leaf: the version of each entry, and that of the last
+ * deletion between it and the entry before. In an inner node: the highest of each below a child.
+ */
+export interface Marks {
+  readonly versions: number[];
+  readonly gaps: number[];
+}
+
 export class TreeNode {
   /** The `Tree.owner` that created this node and may modify it in place; 0 for a node that was read from a page. */
   readonly owner: number;
@@ -42,6 +56,8 @@ export class TreeNode {
    */
   counts: number[] = [];
   sizes: number[] = [];
+  /** Without them, all marks are 0. */
+  marks: Marks | undefined = undefined;
   /** The number of entries in this node's subtree. `size` is the total bytes of their keys and values. */
   count = 0;
   size = 0;
@@ -53,11 +69,21 @@ export class TreeNode {
     this.owner = owner;
   }
 
+  /** Its marks, which it gets now if it has none. */
+  marked(): Marks {
+    if (this.marks === undefined) {
+      this.marks = { versions: this.keys.map(() => 0), gaps: this.keys.map(() => 0) };
+      this.encodedBytes += MARKS_BYTES * this.keys.length;
+    }
+    return this.marks;
+  }
+
   /** Returns a new node with this node's entries at the indexes `[from, to)`. */
   slice(from: number, to: number, owner: number): TreeNode {
     const node = new TreeNode(this.isLeaf, owner);
     node.keys = this.keys.slice(from, to);
     node.items = this.items.slice(from, to);
+    node.marks = this.marks && { versions: this.marks.versions.slice(from, to), gaps: this.marks.gaps.slice(from, to) };
     if (!this.isLeaf) {
       node.counts = this.counts.slice(from, to);
       node.sizes = this.sizes.slice(from, to);
@@ -72,6 +98,7 @@ export class TreeNode {
     node.words = this.words?.slice();
     node.width = this.width;
     node.items = this.items.slice();
+    node.marks = this.marks && { versions: this.marks.versions.slice(), gaps: this.marks.gaps.slice() };
     if (!this.isLeaf) {
       node.counts = this.counts.slice();
       node.sizes = this.sizes.slice();
@@ -87,7 +114,7 @@ export class TreeNode {
     const { keys, items, isLeaf } = this;
     let count = isLeaf ? keys.length : 0;
     let size = 0;
-    let encoded = 0;
+    let encoded = this.marks === undefined ? 0 : MARKS_BYTES * keys.length;
     for (let at = 0; at < keys.length; at++) {
       if (isLeaf) {
         size += keys[at].length + (items[at] as LeafValue).length;
@@ -233,8 +260,10 @@ export class PageBodyParser {
   }
 
   node(): TreeNode {
+    const hasMarks = this.skips(HAS_MARKS);
     const tagged = this.varint();
     const node = new TreeNode(tagged % 2 === 0, 0);
+    const marks = hasMarks ? node.marked() : undefined;
     for (let left = Math.floor(tagged / 2); left > 0; left--) {
       node.keys.push(this.sized());
       if (node.isLeaf) node.items.push(this.value());
@@ -243,6 +272,10 @@ export class PageBodyParser {
         node.counts.push(this.varint());
         node.sizes.push(this.varint());
       }
+      if (marks === undefined) continue;
+      const version = this.varint();
+      marks.versions.push(Math.floor(version / 2));
+      marks.gaps.push(version % 2 === 0 ? 0 : this.varint());
     }
     return node.recomputeTotals();
   }
@@ -284,12 +317,16 @@ export class PageBodyBuilder {
     else this.names(value.name).text(varint(2 * value.length + 1));
   }
 
-  node({ isLeaf, keys, items, counts, sizes }: TreeNode): this {
+  node({ isLeaf, keys, items, counts, sizes, marks }: TreeNode): this {
+    if (marks !== undefined) this.#contents += HAS_MARKS;
     this.#contents += varint(2 * keys.length + (isLeaf ? 0 : 1));
     for (let at = 0; at < keys.length; at++) {
       this.#contents += sized(keys[at]);
       if (isLeaf) this.value(items[at] as LeafValue);
       else this.names(items[at] as string).text(varint(counts[at]) + varint(sizes[at]));
+      if (marks === undefined) continue;
+      const gap = marks.gaps[at];
+      this.#contents += gap === 0 ? varint(2 * marks.versions[at]) : varint(2 * marks.versions[at] + 1) + varint(gap);
     }
     return this;
   }

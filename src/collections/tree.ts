@@ -7,6 +7,8 @@ import {
   type Item,
   type LeafValue,
   leafEntryBytes,
+  MARKS_BYTES,
+  type Marks,
   renewedSeparatorKey,
   shortestSeparatorKey,
   TreeNode,
@@ -69,6 +71,11 @@ export class Tree {
   log: TreeLog | undefined = undefined;
   /** What `Hash` has found out. Once true it stays so, since an undo may bring an expiry back. */
   mayHaveExpiries: boolean | undefined = undefined;
+  /** Each put gives its entry this mark (docs/design/changes.md#marks). A new entry also gets `gapMark`. */
+  versionMark = 0;
+  gapMark = 0;
+  /** The mark of the entry that `storedValueOf` has last found. */
+  foundMark = 0;
   readonly #pages: PageReader;
   /** Whether the entry that `rankOf` last looked for exists. */
   #isFound = false;
@@ -139,7 +146,9 @@ export class Tree {
     let node = this.top;
     while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
     const at = searchNode(node, key);
-    return at >= 0 ? (node.items[at] as LeafValue) : undefined;
+    if (at < 0) return undefined;
+    this.foundMark = node.marks === undefined ? 0 : node.marks.versions[at];
+    return node.items[at] as LeafValue;
   }
 
   has(key: string): boolean {
@@ -171,6 +180,15 @@ export class Tree {
       found = [key, value];
     });
     if (found === undefined) throw new Error(`a collection has no entry ${rank}`);
+    return found;
+  }
+
+  /** Undefined beyond the last entry. It reads no value. */
+  keyAt(rank: number): string | undefined {
+    let found: string | undefined;
+    this.eachKey(rank, rank + 1, (key) => {
+      found = key;
+    });
     return found;
   }
 
@@ -281,6 +299,22 @@ export class Tree {
     return old;
   }
 
+  /** Marks the gap before the entry with this rank. */
+  markGap(rank: number, mark: number): void {
+    this.top = this.#withGapMark(this.top, rank, mark);
+  }
+
+  #withGapMark(item: Item, rank: number, mark: number): TreeNode {
+    const node = this.#writableNodeOf(item);
+    let [at, within] = [0, rank];
+    if (node.isLeaf) node.marked().gaps[rank] = mark;
+    else {
+      while (within >= node.counts[at]) within -= node.counts[at++];
+      this.#setChild(node, at, this.#withGapMark(node.items[at], within, mark));
+    }
+    return node;
+  }
+
   /** Repeats an edit of which a `TreeLog` has heard, or with the old value takes it back. */
   putStored(key: string, value: LeafValue, rank: number, replaces: boolean): void {
     this.#pages.work.spent += fuelToStore(key.length + (typeof value === 'string' ? value.length : 0));
@@ -336,6 +370,8 @@ export class Tree {
     parent.items.splice(at, 1, left, right);
     parent.counts.splice(at, 1, left.count, right.count);
     parent.sizes.splice(at, 1, left.size, right.size);
+    parent.marks?.versions.splice(at, 1, highestOf(left.marks?.versions), highestOf(right.marks?.versions));
+    parent.marks?.gaps.splice(at, 1, highestOf(left.marks?.gaps), highestOf(right.marks?.gaps));
     parent.recomputeTotals();
     if (!isOverfull(parent)) this.#notePageBytes(parent.encodedBytes);
     this.#notePageBytes(Math.max(left.encodedBytes, right.encodedBytes));
@@ -350,6 +386,7 @@ export class Tree {
     const at = found < 0 ? ~found : found;
     const old = replaces && found >= 0 ? (leaf.items[at] as LeafValue) : undefined;
     this.#oldValue = old;
+    if (this.versionMark !== 0 || leaf.marks !== undefined) this.#mark(leaf, at, old === undefined);
     leaf.size += key.length + value.length;
     leaf.encodedBytes += leafEntryBytes(key, value);
     if (old !== undefined) {
@@ -362,6 +399,15 @@ export class Tree {
     onKeyInserted(leaf, at, key);
     insertItem(leaf.items, at, value);
     return at === leaf.count++ ? 'back' : at === 0 ? 'front' : 'middle';
+  }
+
+  #mark(leaf: TreeNode, at: number, isNew: boolean): void {
+    const { versions, gaps } = leaf.marked();
+    if (isNew) {
+      insertItem(versions, at, this.versionMark);
+      insertItem(gaps, at, this.gapMark);
+      leaf.encodedBytes += MARKS_BYTES;
+    } else versions[at] = this.versionMark;
   }
 
   /** Removes the entry with this key, and returns whether it existed. */
@@ -410,6 +456,11 @@ export class Tree {
     if (node.isLeaf) {
       const key = removeItem(node.keys, rank);
       onKeyRemoved(node, rank);
+      if (node.marks !== undefined) {
+        removeItem(node.marks.versions, rank);
+        removeItem(node.marks.gaps, rank);
+        node.encodedBytes -= MARKS_BYTES;
+      }
       const old = removeItem(node.items, rank) as LeafValue;
       this.#oldKey = key;
       this.#oldValue = old;
@@ -447,6 +498,7 @@ export class Tree {
   #removeChild(node: TreeNode, at: number): void {
     const { keys } = node;
     node.encodedBytes -= INNER_ENTRY_OVERHEAD_BYTES + (keys[at || 1]?.length ?? 0);
+    if (node.marks !== undefined) node.encodedBytes -= MARKS_BYTES;
     removeEntries(node, at, 1);
     if (keys.length !== 0) keys[0] = '';
   }
@@ -486,6 +538,7 @@ export class Tree {
     const separatorBytes = right.isLeaf ? 0 : parent.keys[at + 1].length;
     if (this.#loadNode(parent.items[at]).encodedBytes + separatorBytes + right.encodedBytes > PAGE_BYTES) return false;
     const left = this.#writableNodeOf(parent.items[at]);
+    if (left.marks !== undefined || right.marks !== undefined) appendMarks(left.marked(), right);
     left.keys.push(right.isLeaf ? right.keys[0] : parent.keys[at + 1], ...right.keys.slice(1));
     onKeysChanged(left);
     left.items.push(...right.items);
@@ -500,6 +553,10 @@ export class Tree {
     parent.items[at] = child;
     parent.counts[at] = child.count;
     parent.sizes[at] = child.size;
+    if (child.marks === undefined) return;
+    const { versions, gaps } = parent.marked();
+    versions[at] = highestOf(child.marks.versions);
+    gaps[at] = highestOf(child.marks.gaps);
   }
 
   #loadNode(item: Item): TreeNode {
@@ -535,6 +592,19 @@ function removeEntries(node: TreeNode, at: number, count: number): void {
   items.splice(at, count);
   counts.splice(at, count);
   sizes.splice(at, count);
+  node.marks?.versions.splice(at, count);
+  node.marks?.gaps.splice(at, count);
+}
+
+function appendMarks({ versions, gaps }: Marks, { keys, marks }: TreeNode): void {
+  versions.push(...(marks?.versions ?? keys.map(() => 0)));
+  gaps.push(...(marks?.gaps ?? keys.map(() => 0)));
+}
+
+function highestOf(marks: readonly number[] | undefined): number {
+  let highest = 0;
+  if (marks !== undefined) for (let at = 0; at < marks.length; at++) if (marks[at] > highest) highest = marks[at];
+  return highest;
 }
 
 function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {

@@ -1,7 +1,7 @@
 import { type KeyCountPage, Namespace, type ScanPlace } from '@memdb/protocol';
 import { decodeRoot } from '../collections/collection.js';
 import { AbsentPageError, PageReader } from '../collections/page-reader.js';
-import { Space } from '../collections/space.js';
+import { Space } from '../collections/spaces/space.js';
 import { databaseAt } from '../model/database-prefix.js';
 import { isHiddenKey } from '../model/libraries-key.js';
 import { latin1Of } from '../model/page.js';

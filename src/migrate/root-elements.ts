@@ -3,7 +3,7 @@ import { decodeRoot } from '../collections/collection.js';
 import { type Entry, STRING_TYPE } from '../collections/entry.js';
 import { open } from '../collections/open.js';
 import { PageReader, type PageSource } from '../collections/page-reader.js';
-import type { Space } from '../collections/space.js';
+import type { Space } from '../collections/spaces/space.js';
 import type { WorkingSet } from '../collections/working-set.js';
 import { timesOfRoot } from '../model/field-times.js';
 import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../model/page.js';

@@ -27,3 +27,5 @@ export const BAD_SPACE_NAME: ReplyError = refusal(
 );
 
 export const FRAME_IN_SPACE: ReplyError = refusal('bad-request', 'a space takes no frame of transactions');
+
+export const SNAPSHOT_LOST: ReplyError = refusal('snapshot-lost', 'this node no longer keeps that moment of the space');

@@ -113,7 +113,7 @@ function readKeyAndOperationId(
 
 /** Hot path. */
 function operationKindOfOpcode(opcode: number): SerialOperationKind {
-  if (opcode === Opcode.query || opcode === Opcode.spaceQuery) return 'query';
+  if (opcode === Opcode.query || opcode === Opcode.spaceQuery || opcode === Opcode.spacePinned) return 'query';
   if (opcode === Opcode.execute || opcode === Opcode.spaceExecute) return 'execute';
   return opcode === Opcode.resolve ? 'resolve' : 'change';
 }

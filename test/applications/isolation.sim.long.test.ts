@@ -39,6 +39,7 @@ const COMMAND_LINES: Readonly<Record<string, readonly (string | readonly [string
   log: null,
   backups: null,
   // It needs the files of a node.
+  probe: null,
   'redis-url': null,
   // They run another program, or these same commands.
   lock: null,

@@ -2,7 +2,7 @@ import { byteText, databaseKeyPrefix, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { failureOf } from '../client/support/client-stage.js';
 import { all, staged } from '../client/support/staged.js';
-import { SpaceStage } from '../collections/space-stage.js';
+import { SpaceStage } from '../collections/spaces/space-stage.js';
 import { BareClient } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
 import { written } from '../harness/support/protocol-frames.js';

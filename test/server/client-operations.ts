@@ -100,6 +100,7 @@ export const ROWS: readonly Row[] = [
   ['execute', 'write key', (key) => serial(key, { value: commands('memdb.pop LEFT 1  0 shop:k') })],
   // The right to a space is that to its key, whatever the names inside.
   ['spaceQuery', 'read key', (key) => serial(key, { id: undefined, value: commands('get other:k', 'dbsize') })],
+  ['spacePinned', 'read key', (key) => serial(key, { id: undefined, value: commands('memdb.at 1', 'dbsize') })],
   ['spaceExecute', 'write key', (key) => serial(key, { value: commands('set other:k v', 'memdb.drop') })],
   ['getMany', 'read key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],
   ['deleteMany', 'write key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],

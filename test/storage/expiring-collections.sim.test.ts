@@ -1,5 +1,5 @@
 import test from 'ava';
-import { SpaceStage } from '../collections/space-stage.js';
+import { SpaceStage } from '../collections/spaces/space-stage.js';
 
 test('a node looks through its spaces with expiring keys only when one is due', async (t) => {
   const stage = new SpaceStage({ nodes: 1 });

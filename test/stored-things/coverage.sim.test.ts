@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { commandsFor } from '../../src/cli/command-table.js';
 import type { CliContext } from '../../src/cli/context/cli-context.js';
 import { decodeRoot } from '../../src/collections/collection.js';
-import { SpaceRange } from '../../src/collections/space-keys.js';
+import { SpaceRange } from '../../src/collections/spaces/space-range.js';
 import { latin1Of } from '../../src/model/page.js';
 import { RecordKind } from '../../src/model/record.js';
 import { Bench, rowsOf } from './bench.js';

@@ -73,6 +73,7 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'serial-key': 409,
   'not-supported': 501,
   'operation-forgotten': 409,
+  'snapshot-lost': 409,
   'wrong-cluster': 502,
   'duplicate-node': 502,
   'same-node': 502,
@@ -80,6 +81,8 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   aborted: 503,
   'queue-full': 503,
   'out-of-bounds': 409,
+  duplicate: 409,
+  'index-building': 503,
 };
 
 /** Throws the error for a body that could not be read to its end. */

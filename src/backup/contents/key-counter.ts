@@ -1,6 +1,6 @@
 import { byteText, keyPrefixOf } from '@memdb/protocol';
 import type { PageSource } from '../../collections/page-reader.js';
-import type { Space } from '../../collections/space.js';
+import type { Space } from '../../collections/spaces/space.js';
 import { openRoot, type RootRecord } from '../../migrate/root-elements.js';
 import type { DatabaseOwners } from '../../model/database-names.js';
 import { databaseOfBytes } from '../../model/database-prefix.js';

@@ -1,9 +1,10 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, capabilitiesOf, STAMP_GUARD } from '@memdb/protocol';
+import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { SpacePart } from '../entry.js';
 import { KeyMap } from '../key-map.js';
 import { countWithNoun } from '../omissions.js';
-import { listOf } from '../replies.js';
+import { listOf, type Words } from '../replies.js';
 import { ATTEMPTS_MAX } from './attempt.js';
 import { CollectionError, KeyCommands } from './key-commands.js';
 import { peekKey } from './peek-key.js';
@@ -38,6 +39,7 @@ export class SpaceGuard {
   readonly #names: KeyMap<true> = new KeyMap();
   /** The stamp that the space had before the last check of `confirm`. */
   #checkedStamp: string | undefined;
+  #checks = 0;
 
   private constructor(options: GuardOptions, key: Uint8Array, action: SpaceAction) {
     this.#options = options;
@@ -83,15 +85,21 @@ export class SpaceGuard {
     return action === 'replace' ? surplus : 0;
   }
 
-  /** Like `check`, and also requires that no write has reached the space since the check began. */
-  async confirm(last: SpacePart): Promise<void> {
-    const commands = new KeyCommands(this.#options.client, this.#options.timeoutMs, 'space');
-    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-      const [, , counter, node] = listOf((await commands.read(this.#key, [['memdb.root']]))[0]);
-      const stamp = `${counter} ${node}`;
-      if (stamp === this.#checkedStamp) return;
+  /**
+   * Like `check`, and also requires that no write has reached the space since the check began. Returns the guard that holds until one
+   * does, unless the cluster's format has none.
+   */
+  async confirm(last: SpacePart): Promise<Words | undefined> {
+    const { client, timeoutMs } = this.#options;
+    const commands = new KeyCommands(client, timeoutMs, 'space');
+    const hasGuard = capabilitiesOf(client.topology?.format ?? 0).markedSpaces;
+    while (this.#checks < ATTEMPTS_MAX) {
+      const [, , counter = 0] = listOf((await commands.read(this.#key, [['memdb.root']]))[0]);
+      const stamp = `${STAMP_GUARD}${counter}`;
+      if (stamp === this.#checkedStamp) return hasGuard ? [UNCHANGED, '', stamp] : undefined;
       await this.check(last);
       this.#checkedStamp = stamp;
+      this.#checks++;
     }
     throw new CollectionError(`a program keeps writing to it, and may add keys that the file lacks. ${ADVICE}`);
   }

@@ -70,6 +70,10 @@ export async function overOtherValue<Result>(
   }
 }
 
+type BeforeStoring = () => Promise<Words | undefined>;
+/** Stands for the reply to a write whose guard did not hold. */
+const CHANGED: RespValue = { status: 'changed' };
+
 /**
  * A collection or a space that is built under a staging key, and then appears at its own key in one write. Each write gives the staging
  * key another expiry, and each run has a time to live of its own. So a run notices by the expiry that another one has written.
@@ -102,9 +106,9 @@ export class StagedCollection {
   /**
    * Adds the next part. After the last one it stores the collection at its key, and returns true; or false if that key
    * exists and `replaces` is not set. After an error the collection is given up. `beforeStoring` is awaited just before
-   * each attempt to store a space, and may throw.
+   * each attempt to store a space. It may throw, or return a guard for that attempt.
    */
-  async add(part: Part, replaces: boolean, beforeStoring?: () => Promise<void>): Promise<boolean | undefined> {
+  async add(part: Part, replaces: boolean, beforeStoring?: BeforeStoring): Promise<boolean | undefined> {
     if (part.kind === 'space') this.#head = part;
     try {
       await (part.kind === 'space' ? this.#addKeys(part) : this.#addElements(this.#stagingKey, part));
@@ -197,15 +201,14 @@ export class StagedCollection {
   }
 
   /** Stores the collection at its key. Returns false if that key exists and must not be replaced. */
-  async #publish(replaces: boolean, beforeStoring?: () => Promise<void>): Promise<boolean> {
+  async #publish(replaces: boolean, beforeStoring?: BeforeStoring): Promise<boolean> {
     const { key } = this.#head;
     // All fields of a hash, or all keys of a space, may have expired.
-    if (this.#writtenAtMs === undefined) {
-      await beforeStoring?.();
-      return (
-        replaces &&
-        (await this.#writeAtKey(this.#commands.isInSpace ? OF_SPACE.remove : ['del', key], true)) !== undefined
-      );
+    while (this.#writtenAtMs === undefined) {
+      const guard = await beforeStoring?.();
+      const remove = this.#commands.isInSpace ? OF_SPACE.remove : ['del', key];
+      const reply = replaces ? await this.#writeAtKey(remove, true, guard) : undefined;
+      if (reply !== CHANGED) return reply !== undefined;
     }
     if (this.#commands.atomic !== undefined) return this.#copyWithinDatabase(replaces);
     // The key's replicas may have to pull the pages first. The expiry of the staging key limits the wait.
@@ -215,16 +218,17 @@ export class StagedCollection {
       if (root === undefined) throw new CollectionError(STAGING_KEY_LOST);
       this.#requireOwn(stagedUntilMs);
       const adopt = ['memdb.adopt', key, root, hash, this.#expiryMs(stagedUntilMs), Number(replaces)];
-      await beforeStoring?.();
-      const adoption = await this.#writeAtKey(seal === undefined ? adopt : [...adopt, seal], replaces);
-      if (adoption !== Adoption.pulling) return adoption === Adoption.done;
+      const guard = await beforeStoring?.();
+      const adoption = await this.#writeAtKey(seal === undefined ? adopt : [...adopt, seal], replaces, guard);
+      if (adoption !== Adoption.pulling && adoption !== CHANGED) return adoption === Adoption.done;
     }
   }
 
   /** Undefined if the key of a space has another value, which stays. */
-  async #writeAtKey(command: Words, replaces: boolean): Promise<RespValue | undefined> {
+  async #writeAtKey(command: Words, replaces: boolean, guard: Words | undefined): Promise<RespValue | undefined> {
     const { key } = this.#head;
-    const write = async (): Promise<RespValue> => orThrow(await this.#commands.attempt(key, [command], true))[0];
+    const write = async (): Promise<RespValue> =>
+      orThrow(await this.#commands.attempt(key, guard ? [guard, command] : [command], true))[0] ?? CHANGED;
     return this.#commands.isInSpace ? overOtherValue(key, replaces, this.#options, write) : write();
   }
 

@@ -15,11 +15,13 @@ import { CHANGE } from './keys/change.js';
 import { commitCommands } from './keys/commit.js';
 import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
+import { INDEX_COMMANDS } from './keys/indexes.js';
 import { KEY_COMMANDS } from './keys/keys.js';
 import { OBJECT_COMMAND } from './keys/object.js';
 import { RANGE } from './keys/range.js';
 import { RENAME_COMMANDS } from './keys/rename.js';
 import { SPACE_COMMANDS } from './keys/space.js';
+import { SPACE_READS } from './keys/space-reads.js';
 import { LIST_COMMANDS } from './lists/lists.js';
 import { describeCommands } from './server/command-info.js';
 import { CONNECTION_COMMANDS } from './server/connection-commands.js';
@@ -61,6 +63,8 @@ const ROWS: readonly Command[] = [
   RANGE,
   CHANGE,
   ...SPACE_COMMANDS,
+  ...SPACE_READS,
+  ...INDEX_COMMANDS,
   ...commitCommands(findSentCommand),
   ...Object.values(COMMANDS_OF_TYPES).flat(),
   ...SCRIPT_COMMANDS,

@@ -9,7 +9,7 @@ import {
 } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { STRING_TYPE } from '../../../collections/entry.js';
-import { Space } from '../../../collections/space.js';
+import { Space } from '../../../collections/spaces/space.js';
 import { databaseKeyPrefix, isAtomicDatabase } from '../../../model/database-prefix.js';
 import { FLUSH } from '../../../model/key-events.js';
 import { allRootKeys, isDatabaseKey } from '../../../model/root-keys.js';

@@ -1,5 +1,5 @@
 import { CollectionType, SpaceCommand } from '@memdb/protocol';
-import { Space } from '../../../collections/space.js';
+import { Space } from '../../../collections/spaces/space.js';
 import type { Arguments } from '../core/arguments.js';
 import { type Command, commandsOf, NO_KEYS } from '../core/command.js';
 import type { KeySpace } from '../core/key-space.js';
@@ -10,9 +10,16 @@ import { parseExpiryWords } from './expiry.js';
 
 const { read, write } = commandsOf('internal');
 
-function spaceOf({ atomic }: KeySpace): Space {
+export function spaceOf({ atomic }: KeySpace): Space {
   if (atomic instanceof Space) return atomic;
   throw new RedisError('ERR this command works only in a space');
+}
+
+/** For a write that only a tree with marks can store. */
+export function markedSpaceOf(keys: KeySpace): Space {
+  const space = spaceOf(keys);
+  if (space.keys.writesMarks) return space;
+  throw new RedisError('FORMAT Indexes and jobs need cluster format 10, which begins when all nodes are upgraded.');
 }
 
 function size(keys: KeySpace): Reply {

@@ -2,7 +2,7 @@ import { CollectionType } from '@memdb/protocol';
 import { type Collection, decodeRoot } from '../../../../src/collections/collection.js';
 import { PageReader } from '../../../../src/collections/page-reader.js';
 import { sortableNumber } from '../../../../src/collections/sortable-number.js';
-import { Space } from '../../../../src/collections/space.js';
+import { Space } from '../../../../src/collections/spaces/space.js';
 import { Tree } from '../../../../src/collections/tree.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { unlessEnded } from '../faults/flip-bits.js';

@@ -58,6 +58,8 @@ public enum ErrorCode {
   NOT_SUPPORTED(41, false),
   /** The key no longer remembers the outcome of this serial operation. */
   OPERATION_FORGOTTEN(42, false),
+  /** A read of many keys of a space can no longer go on at the moment at which it began. */
+  SNAPSHOT_LOST(43, false),
   /** The node belongs to another cluster. */
   WRONG_CLUSTER(50, false),
   /** Two nodes have one identity or one address. */
@@ -71,7 +73,11 @@ public enum ErrorCode {
   /** Too many operations wait in the client. */
   QUEUE_FULL(62, true),
   /** An add of a transaction would pass its bound. No call of this client raises it. */
-  OUT_OF_BOUNDS(63, false);
+  OUT_OF_BOUNDS(63, false),
+  /** The write would give two rows the same fields in a unique index. */
+  DUPLICATE(64, false),
+  /** The call needs an index that is not complete yet. */
+  INDEX_BUILDING(65, true);
 
   final int number;
   /** The default. An error that a node sends has its own flag. */

@@ -9,12 +9,12 @@ import {
   type SerialState,
   textBytes,
 } from '@memdb/protocol';
-import type { Store } from '../../src/storage/store.js';
-import { BareClient, type BareReply } from '../harness/simulator/actors/bare-client.js';
-import type { Tenancy } from '../harness/simulator/actors/tenancy.js';
-import { hashedKey } from '../harness/simulator/checks/hashed-key.js';
-import { RedisStage } from '../harness/simulator/world/redis-stage.js';
-import { SIM_PORT, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
+import type { Store } from '../../../src/storage/store.js';
+import { BareClient, type BareReply } from '../../harness/simulator/actors/bare-client.js';
+import type { Tenancy } from '../../harness/simulator/actors/tenancy.js';
+import { hashedKey } from '../../harness/simulator/checks/hashed-key.js';
+import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
+import { SIM_PORT, type SimClusterOptions } from '../../harness/simulator/world/sim-cluster.js';
 
 /** A command: its words, or one text in which blanks separate them. */
 type Line = string | readonly string[];
@@ -59,7 +59,7 @@ export class SpaceStage extends RedisStage {
 
   async request(opcode: number, key: string, value?: Uint8Array): Promise<BareReply> {
     const client = this.#client;
-    const isRead = opcode === Opcode.spaceQuery || opcode === Opcode.query || opcode === Opcode.get;
+    const isRead = [Opcode.spaceQuery, Opcode.spacePinned, Opcode.query, Opcode.get].some((read) => read === opcode);
     const id = isRead ? undefined : clientOperationId(++client.counter, this.#logins, 1);
     const fields = { namespace: Namespace.key, key: textBytes(key), ttlMs: 0, isRepeated: false, expected: undefined };
     let reply: BareReply | undefined;

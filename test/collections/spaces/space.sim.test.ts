@@ -13,10 +13,10 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import test from 'ava';
-import { NEIGHBOUR, tenancyOf } from '../harness/simulator/actors/tenancy.js';
-import { BrokenPromises } from '../harness/simulator/checks/broken-promise.js';
-import { PageCheck } from '../harness/simulator/checks/check-pages.js';
-import { keyOf, keysOfAllKinds } from '../harness/support/restricted-keys.js';
+import { NEIGHBOUR, tenancyOf } from '../../harness/simulator/actors/tenancy.js';
+import { BrokenPromises } from '../../harness/simulator/checks/broken-promise.js';
+import { PageCheck } from '../../harness/simulator/checks/check-pages.js';
+import { keyOf, keysOfAllKinds } from '../../harness/support/restricted-keys.js';
 import { SpaceStage } from './space-stage.js';
 
 const LONG_SCRIPT = 'for n = 1, 5e6 do end';

@@ -1,0 +1,323 @@
+import { ABOVE_ALL_NAMES, capabilitiesOf, type NameInterval, STORED_KEY_BYTES_MAX, textBytes } from '@memdb/protocol';
+import type { NameVisitor } from '../../model/ordered-names/leaf-entries.js';
+import type { SpaceFacts } from '../collection.js';
+import { DatabaseKeys, type NamesPage } from '../database-keys.js';
+import { Entry, STRING_TYPE } from '../entry.js';
+import type { PageReader } from '../page-reader.js';
+import type { PageWriter } from '../page-writer.js';
+import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from '../sortable-number.js';
+import { Tree } from '../tree.js';
+import {
+  CHILDLESS_PAGE_PREFIX,
+  type LeafValue,
+  PageBodyBuilder,
+  PageBodyParser,
+  type TreeNode,
+  varint,
+} from '../tree-node.js';
+import type { UndoLog } from '../undo-log.js';
+import { fuelToStore, type Sliced } from '../work.js';
+import { PageTooLongError } from '../working-set.js';
+import { SpaceIndexes } from './space-indexes.js';
+import { SpaceRange } from './space-range.js';
+import { highestMark } from './tree-marks.js';
+
+const { expiries: BY_EXPIRY, names: BY_NAME } = SpaceRange;
+/** The name that stands for the page of a collection until its round writes it. */
+const UNWRITTEN = '';
+const ABSENT: Entry = Entry.absent();
+const NO_LAYOUT = { seed: '', isConverting: false };
+const NO_SPACE: SpaceFacts = { bytes: 0, firstVersion: 0, versionFloor: 0, baseVersion: 0, marked: undefined };
+
+/** The keys of a space: one tree in the order of their names, whose top lies in the root (docs/design/spaces.md). Hot path. */
+export class SpaceKeys extends DatabaseKeys {
+  readonly layout: DatabaseKeys['layout'] = NO_LAYOUT;
+  /** A write that would need a longer page throws `PageTooLongError`. */
+  pageBytesMax: number = Number.POSITIVE_INFINITY;
+  /** The counter of the space's stamp before the running operation. No key had a higher version, and each later write gives one. */
+  stampCounter = 0;
+  /** The cluster's format, which says what a round may store. */
+  format = 0;
+  readonly pages: PageReader;
+  readonly tree: Tree;
+  /** Undefined only if the space has no index. */
+  indexes: SpaceIndexes | undefined;
+  /** The keys that this round has read or written. Commands change the tree of a collection in place. */
+  readonly #entries: Map<string, Entry> = new Map();
+  /** Its bytes and its number of index entries are those at the opening. */
+  #facts: SpaceFacts;
+
+  constructor(pages: PageReader, top?: TreeNode, facts: SpaceFacts = NO_SPACE, hasExpiries = false) {
+    super();
+    const indexEntries = facts.marked?.indexEntries ?? 0;
+    this.pages = pages;
+    this.tree = new Tree(pages, top);
+    this.expiring = hasExpiries ? this.tree.rankOf(BY_NAME) : 0;
+    this.count = this.tree.count - this.expiring - indexEntries;
+    this.bytes = facts.bytes;
+    this.indexes = indexEntries === 0 ? undefined : new SpaceIndexes(this);
+    this.#facts = facts;
+  }
+
+  get facts(): SpaceFacts {
+    const { firstVersion, versionFloor, baseVersion, marked } = this.#facts;
+    const indexEntries = this.tree.count - this.expiring - this.count;
+    return {
+      bytes: this.bytes,
+      firstVersion,
+      versionFloor,
+      baseVersion,
+      marked: marked && { lastGap: marked.lastGap, indexEntries },
+    };
+  }
+
+  /** Whether writes leave marks. A space that has got them keeps them, also at a node that has not heard of the format yet. */
+  get writesMarks(): boolean {
+    return this.#facts.marked !== undefined || capabilitiesOf(this.format).markedSpaces;
+  }
+
+  /** Changes after this version have a higher mark. It is -1 if some of them may have none. */
+  markOf(version: number): number {
+    const { firstVersion, versionFloor } = this.#facts;
+    return version < this.#unmarkedVersion ? -1 : versionFloor + version - firstVersion + 1;
+  }
+
+  /** The version of a mark. The mark 0 stands for the latest version that can have left none. */
+  versionOf(mark: number): number {
+    const { firstVersion, versionFloor } = this.#facts;
+    return Math.max(this.#unmarkedVersion, firstVersion + mark - 1 - versionFloor);
+  }
+
+  get #unmarkedVersion(): number {
+    const { marked, baseVersion } = this.#facts;
+    return marked === undefined ? Math.max(baseVersion, this.stampCounter) : baseVersion;
+  }
+
+  /** The highest version among the entries of the tree with these ranks. */
+  highestVersion(from: number, to: number): number {
+    return this.versionOf(highestMark(this.pages, this.tree.top, 'versions', from, to));
+  }
+
+  /** The key must exist. Unlike `find`, it reads no value, and may give a key without a mark a later version. */
+  versionOfKey(name: string): number {
+    this.tree.storedValueOf(BY_NAME + name);
+    return this.versionOf(this.tree.foundMark);
+  }
+
+  /** The highest mark of the gaps before the keys with the ranks `from` to `last`. The rank behind the last key has one too. */
+  highestGapMark(from: number, last: number = from): number {
+    const end = this.expiring + this.count;
+    const mark = highestMark(this.pages, this.tree.top, 'gaps', from, Math.min(last + 1, end));
+    return last < end ? mark : Math.max(mark, this.#facts.marked?.lastGap ?? 0);
+  }
+
+  /** An absent key of this name has not been deleted in a later version. */
+  deletedVersionOf(name: string): number {
+    const { marked, baseVersion } = this.#facts;
+    return marked === undefined ? baseVersion : this.versionOf(this.highestGapMark(this.rankOf(name)));
+  }
+
+  /** Call before each change of the tree, whose puts then get the mark of this version. */
+  beginChange(version: number, undo: UndoLog): void {
+    const { tree } = this;
+    const facts = this.#facts;
+    undo.add(SpaceKeys.#takeTreeBack, this, tree.freeze(), facts, undefined);
+    if (facts.firstVersion === 0) this.#facts = { ...facts, firstVersion: version, baseVersion: version };
+    if (facts.marked === undefined && this.writesMarks)
+      this.#facts = { ...this.#facts, baseVersion: this.#unmarkedVersion, marked: { lastGap: 0, indexEntries: 0 } };
+    tree.versionMark = this.#facts.marked === undefined ? 0 : this.markOf(version);
+    tree.gapMark = tree.longestPageBytes = 0;
+  }
+
+  static readonly #takeTreeBack = (keys: SpaceKeys, top: TreeNode, facts: SpaceFacts): void => {
+    keys.tree.top = top;
+    keys.#facts = facts;
+  };
+
+  find(name: string): Entry {
+    const entry = this.peek(name);
+    this.#entries.set(name, entry);
+    return entry;
+  }
+
+  /** Like `find`, but keeps nothing. A question about many keys must not hold all their values. */
+  peek(name: string): Entry {
+    const known = this.#entries.get(name);
+    if (known !== undefined) return known;
+    const stored = this.tree.storedValueOf(BY_NAME + name);
+    return stored === undefined ? ABSENT : this.#decode(stored, this.tree.foundMark);
+  }
+
+  /** An entry without a mark has its version in its value. */
+  #decode(stored: LeafValue, mark: number): Entry {
+    const { pages } = this;
+    const { firstVersion, versionFloor } = this.#facts;
+    const body = new PageBodyParser(
+      typeof stored === 'string' ? CHILDLESS_PAGE_PREFIX + stored : pages.body(stored.name),
+    );
+    const type = body.varint();
+    const version = firstVersion + Math.max(0, (mark === 0 ? body.varint() : mark - 1) - versionFloor);
+    const expiresAtMs = body.varint();
+    const entry =
+      type === STRING_TYPE
+        ? Entry.ofString(body.rest(), expiresAtMs)
+        : Entry.ofTree(type, new Tree(pages, body.node()), expiresAtMs);
+    entry.version = version;
+    return entry;
+  }
+
+  #fieldsOf({ storedType, version, expiresAtMs }: Entry): string {
+    const { firstVersion, versionFloor } = this.#facts;
+    const stored = this.tree.versionMark === 0 ? varint(versionFloor + version - firstVersion) : '';
+    return varint(storedType) + stored + varint(expiresAtMs);
+  }
+
+  protected store(name: string, entry: Entry, last: Entry, undo: UndoLog): boolean {
+    if (name.length > STORED_KEY_BYTES_MAX) throw new PageTooLongError();
+    const { tree } = this;
+    this.indexes?.beforeWrite(name, last, undo);
+    this.beginChange(entry.version, undo);
+    undo.add(SpaceKeys.#takeEntryBack, this, name, last, undefined);
+    this.#entries.set(name, entry);
+    if (entry.exists) this.#put(name, entry, !last.exists);
+    else this.#remove(name, entry.version);
+    if (last.dueMs !== entry.dueMs) {
+      tree.versionMark = tree.gapMark = 0;
+      if (last.dueMs !== 0) tree.delete(BY_EXPIRY + sortableNumber(last.dueMs) + name);
+      if (entry.dueMs !== 0) tree.put(BY_EXPIRY + sortableNumber(entry.dueMs) + name, '');
+    }
+    if (entry.exists && tree.longestPageBytes > this.pageBytesMax) throw new PageTooLongError();
+    return false;
+  }
+
+  #put(name: string, entry: Entry, isNew: boolean): void {
+    const { tree } = this;
+    // A new key divides a gap, and both parts keep its mark.
+    if (isNew && this.highestGapMark(0, tree.count) !== 0) tree.gapMark = this.highestGapMark(this.rankOf(name));
+    if (entry.tree === undefined) tree.put(BY_NAME + name, this.#fieldsOf(entry) + entry.text);
+    else {
+      this.pages.work.spend(fuelToStore(name.length));
+      tree.putStored(BY_NAME + name, { name: UNWRITTEN, length: entry.bytes }, -1, true);
+    }
+  }
+
+  #remove(name: string, version: number): void {
+    const { tree } = this;
+    const facts = this.#facts;
+    const rank = this.rankOf(name);
+    tree.cut(rank, rank + 1);
+    if (facts.marked === undefined) this.#facts = { ...facts, baseVersion: version };
+    else if (rank < this.expiring + this.count - 1) tree.markGap(rank, tree.versionMark);
+    else this.#facts = { ...facts, marked: { ...facts.marked, lastGap: tree.versionMark } };
+  }
+
+  static readonly #takeEntryBack = (keys: SpaceKeys, name: string, last: Entry): void => {
+    keys.#entries.set(name, last);
+  };
+
+  protected bytesOf(name: string, entry: Entry): number {
+    return name.length + (entry.paged?.length ?? entry.bytes);
+  }
+
+  /** Writes all changed pages, and returns the top. A collection is a page with the top of its own tree. */
+  *writing(writer: PageWriter): Sliced<TreeNode> {
+    const { tree } = this;
+    for (const [name, entry] of this.#entries) {
+      if (entry.tree === undefined) continue;
+      const stored = tree.storedValueOf(BY_NAME + name);
+      if (typeof stored !== 'object' || stored.name !== UNWRITTEN) continue;
+      const top = entry.tree.freeze();
+      tree.versionMark = tree.foundMark;
+      yield* writer.writingBelow(top);
+      const page = writer.write(new PageBodyBuilder().text(this.#fieldsOf(entry)).node(top).body);
+      tree.putStored(BY_NAME + name, { name: page, length: entry.bytes }, -1, true);
+    }
+    const top = this.#markedAsSpace(tree.freeze());
+    yield* writer.writingBelow(top);
+    return top;
+  }
+
+  /** The marks of the top say that the root has the facts of a marked space. */
+  #markedAsSpace(top: TreeNode): TreeNode {
+    if (top.marks !== undefined || this.#facts.marked === undefined) return top;
+    const copy = top.copyFor(0);
+    copy.marked();
+    return copy;
+  }
+
+  emptied(): SpaceKeys {
+    const { pages, pageBytesMax, stampCounter, format } = this;
+    return Object.assign(new SpaceKeys(pages), { pageBytesMax, stampCounter, format });
+  }
+
+  use(): void {}
+
+  get dueMs(): number {
+    return this.expiring === 0 ? Number.POSITIVE_INFINITY : sortableNumberAt(this.tree.entryAt(0)[0], 1);
+  }
+
+  /** The names of up to `most` keys that have expired at `nowMs`, or have a field that has. */
+  dueNames(nowMs: number, most: number): string[] {
+    const names: string[] = [];
+    this.tree.eachKey(
+      0,
+      this.expiring,
+      (key) => sortableNumberAt(key, 1) <= nowMs && names.push(key.slice(1 + NUMBER_BYTES)) < most,
+    );
+    return names;
+  }
+
+  expiredNames(nowMs: number, most: number): Set<string> {
+    return new Set(this.dueNames(nowMs, most).filter((name) => this.peek(name).hasEnded(nowMs)));
+  }
+
+  /** The rank in the tree of the first key from this bound on. */
+  rankOf(bound: string): number {
+    if (bound === '') return this.expiring;
+    return bound === ABOVE_ALL_NAMES ? this.expiring + this.count : this.tree.rankOf(BY_NAME + bound);
+  }
+
+  ranksOf({ from, to }: NameInterval): [from: number, to: number] {
+    const first = this.rankOf(from);
+    return [first, from < to ? this.rankOf(to) : first];
+  }
+
+  /** The name of the key with this rank in the tree; undefined if that entry is no key. */
+  nameAt(rank: number): string | undefined {
+    return rank < this.expiring || rank >= this.expiring + this.count ? undefined : this.tree.keyAt(rank)?.slice(1);
+  }
+
+  /** As `NameTree.walk`. */
+  walk(from: string, to: string, isReverse: boolean, visit: NameVisitor): boolean {
+    let isWhole = true;
+    const visitKey = (key: string): boolean => {
+      isWhole = visit(textBytes(key.slice(1)), key.length - 1);
+      return isWhole;
+    };
+    this.tree.eachKey(this.rankOf(from), this.rankOf(to), visitKey, isReverse);
+    return isWhole;
+  }
+
+  /** In the order of the names. */
+  eachName(prefix: string, nowMs: number, visit: (name: string) => void): void {
+    const start = BY_NAME + prefix;
+    const mayHaveExpired = this.dueMs <= nowMs;
+    this.tree.eachKey(this.tree.rankOf(start), this.tree.count, (key) => {
+      if (!key.startsWith(start)) return false;
+      if (!(mayHaveExpired && this.peek(key.slice(1)).hasEnded(nowMs))) visit(key.slice(1));
+      return true;
+    });
+  }
+
+  /** The cursor is a rank, so it holds only while no key comes or goes. */
+  scan(cursor: number, count: number): NamesPage {
+    const names: string[] = [];
+    const end = Math.min(this.count, cursor + count);
+    this.tree.eachKey(this.expiring + cursor, this.expiring + end, (key) => names.push(key.slice(1)));
+    return { names, next: end === this.count ? 0 : end };
+  }
+
+  drawName(randomBelow: (bound: number) => number): string | undefined {
+    return this.scan(randomBelow(this.count), 1).names[0];
+  }
+}

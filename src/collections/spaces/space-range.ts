@@ -1,0 +1,3 @@
+/** The first letters of the ranges of a space's tree, in their order (docs/design/log-format.md#spaces). */
+export const SpaceRange = { expiries: 'e', names: 'k' } as const;
+export const IndexRange = { definitions: 'x', indexEntries: 'y' } as const;
