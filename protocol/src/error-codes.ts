@@ -47,6 +47,8 @@ export const ErrorCode = {
   'out-of-bounds': 63,
   duplicate: 64,
   'index-building': 65,
+  'lease-lost': 66,
+  'too-late': 67,
 } as const;
 export type ErrorCodeName = keyof typeof ErrorCode;
 
@@ -99,6 +101,8 @@ const DEFAULTS_BY_CODE: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
   'out-of-bounds': NOT_APPLIED_PERMANENT,
   duplicate: NOT_APPLIED_PERMANENT,
   'index-building': NOT_APPLIED_RETRYABLE,
+  'lease-lost': NOT_APPLIED_PERMANENT,
+  'too-late': NOT_APPLIED_PERMANENT,
 };
 
 /** The outcome and retryability of an error that does not state its own. */

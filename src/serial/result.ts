@@ -61,6 +61,8 @@ export class SerialResult {
   hasValue = false;
   readonly value: Span = new Span();
   expiresAtMs = 0;
+  /** What the key keeps of the value for a retry, if that is not all of it. */
+  forRetry: string | undefined = undefined;
   /** Whether the key holds a collection, so that `value` holds only its type and size. */
   isCollection = false;
   /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
@@ -80,6 +82,7 @@ export class SerialResult {
     this.hasValue = false;
     this.isCollection = false;
     this.expiresAtMs = 0;
+    this.forRetry = undefined;
     return this;
   }
 

@@ -83,6 +83,8 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'out-of-bounds': 409,
   duplicate: 409,
   'index-building': 503,
+  'lease-lost': 409,
+  'too-late': 409,
 };
 
 /** Throws the error for a body that could not be read to its end. */

@@ -1,4 +1,5 @@
-import { CollectionType, capabilitiesOf, STAMP_GUARD } from '@memdb/protocol';
+import { hash } from 'node:crypto';
+import { CollectionType, capabilitiesOf, JOB_ID_BYTES, STAMP_GUARD, textBytes } from '@memdb/protocol';
 import type { FieldTimes } from '../../model/field-times.js';
 import { AtomicDatabase, type OrderedNames } from '../atomic-database.js';
 import type { Collection } from '../collection.js';
@@ -6,16 +7,29 @@ import { type Entry, STRING_TYPE } from '../entry.js';
 import type { CallFacts } from '../executor.js';
 import type { PageReader } from '../page-reader.js';
 import type { PageWriter } from '../page-writer.js';
+import { sortableNumber } from '../sortable-number.js';
 import type { Tree } from '../tree.js';
 import type { TreeNode } from '../tree-node.js';
 import type { Sliced } from '../work.js';
 import type { IndexDefinition } from './index-definition.js';
 import { type Duplicate, type Index, SpaceIndexes } from './space-indexes.js';
+import { type Receipt, SpaceJobs } from './space-jobs.js';
 import { SpaceKeys } from './space-keys.js';
 import { holdsGuard, type PageParts, SUMMARY_MARK } from './space-part.js';
+import type { SpaceQueue } from './space-queue.js';
 
 /** What an operation knows about a space beside its root. */
 export type SpaceState = Pick<CallFacts, 'key' | 'stamp' | 'format' | 'lineage'>;
+
+/** What a node does for the commands of a space. */
+export interface SpaceHost {
+  /** Pins the state that this read sees. Returns the node and the id of the pin, if it gives one. */
+  pin(): readonly number[] | undefined;
+  /** Whether the application of the space may have a job in this queue. */
+  admitsQueue(name: string): boolean;
+  /** Has a retry of this request get these encoded replies, in the place of the long ones. */
+  keepForRetry(replies: string): void;
+}
 
 /**
  * The keys of a space, opened for one round (docs/design/spaces.md). They take the commands of an atomic database, but have no
@@ -28,13 +42,17 @@ export class Space extends AtomicDatabase {
   override expiresAtMs = 0;
   /** What the last page of this operation has covered. */
   lastPage: PageParts | undefined = undefined;
-  /** Pins the state that this operation reads, and returns the node and the id of the pin. Only a node's main thread has it. */
-  pin: (() => readonly number[] | undefined) | undefined = undefined;
+  /** Only the main thread of a node has it. */
+  host: SpaceHost | undefined = undefined;
+  /** Undefined only if the space has neither jobs nor receipts. */
+  jobs: SpaceJobs | undefined;
   declare keys: SpaceKeys;
   #state: SpaceState | undefined = undefined;
+  #jobsMade = 0;
 
   constructor(pages: PageReader, stored: Collection | undefined) {
     super(pages, stored, () => new SpaceKeys(pages, stored?.top, stored?.space, stored?.fieldTimes !== undefined));
+    this.jobs = stored?.jobs && new SpaceJobs(pages, stored.jobs);
   }
 
   /** Call before each operation. */
@@ -43,7 +61,7 @@ export class Space extends AtomicDatabase {
     this.expiresAtMs = expiresAtMs;
     this.keys.stampCounter = state.stamp.counter;
     this.keys.format = state.format ?? 0;
-    this.lastPage = this.pin = undefined;
+    this.lastPage = this.host = undefined;
     return this;
   }
 
@@ -52,17 +70,28 @@ export class Space extends AtomicDatabase {
     return `${this.#state?.lineage} ${this.#state?.key}`;
   }
 
-  /** The root says when its first key expires, as that of a hash does for its fields. */
-  override get fieldTimes(): FieldTimes | undefined {
-    return this.keys.expiring === 0 ? undefined : { firstMs: this.keys.dueMs, lastMs: 0 };
+  /** When its first key expires, or its first receipts go; infinite for never. */
+  get dueMs(): number {
+    return Math.min(this.keys.dueMs, this.jobs?.dueMs ?? Number.POSITIVE_INFINITY);
   }
 
-  /** An empty space keeps its root for its expiry. */
+  /** The root has that time, as that of a hash has for its fields. */
+  override get fieldTimes(): FieldTimes | undefined {
+    const { dueMs } = this;
+    return dueMs === Number.POSITIVE_INFINITY ? undefined : { firstMs: dueMs, lastMs: 0 };
+  }
+
+  override get bytes(): number {
+    return super.bytes + (this.jobs?.bytes ?? 0);
+  }
+
   override get plainEntry(): Entry | undefined {
     return this.#outlastsKeys ? undefined : super.plainEntry;
   }
 
+  /** A space without keys keeps its root for its expiry, its jobs and its receipts. */
   get #outlastsKeys(): boolean {
+    if (this.jobs?.isEmpty === false) return true;
     return this.expiresAtMs !== 0 && capabilitiesOf(this.keys.format).emptySpaces;
   }
 
@@ -96,8 +125,41 @@ export class Space extends AtomicDatabase {
   }
 
   override clear(): void {
+    const { jobs } = this;
     super.clear();
     this.expire(0);
+    if (jobs?.isEmpty !== false) return;
+    this.undoLog.addClosure(() => {
+      this.jobs = jobs;
+    });
+    this.jobs = undefined;
+    this.touch();
+  }
+
+  /** Lets `run` change the jobs of a queue. */
+  editQueue<Result>(name: string, run: (queue: SpaceQueue) => Result): Result {
+    this.jobs ??= new SpaceJobs(this.pages);
+    return this.jobs.edit(name, this.nowMs, this.undoLog, run, () => this.touch());
+  }
+
+  /** No version of a space returns, and its identity tells it from all others. The ids of a space ascend. */
+  nextJobId(): string {
+    const own = sortableNumber(this.version) + sortableNumber(this.#jobsMade++).slice(-3);
+    return own + hash('sha256', textBytes(this.identity), 'binary').slice(0, JOB_ID_BYTES - own.length);
+  }
+
+  keepReceipt(receipt: Receipt): void {
+    this.jobs ??= new SpaceJobs(this.pages);
+    this.jobs.keep(receipt, this.undoLog);
+    this.touch();
+  }
+
+  override removeExpired(most: number, fuel?: number): void {
+    if (this.jobs !== undefined && this.jobs.dueMs <= this.nowMs) {
+      this.jobs.removeOldReceipts(this.nowMs, this.undoLog);
+      this.touch();
+    }
+    super.removeExpired(most, fuel);
   }
 
   override beginCheckpoint(writer: PageWriter): Sliced<TreeNode> {

@@ -16,6 +16,7 @@ import { commitCommands } from './keys/commit.js';
 import { DUMP_COMMANDS } from './keys/dump.js';
 import { EXPIRY_COMMANDS } from './keys/expiry.js';
 import { INDEX_COMMANDS } from './keys/indexes.js';
+import { JOB_COMMANDS } from './keys/jobs.js';
 import { KEY_COMMANDS } from './keys/keys.js';
 import { OBJECT_COMMAND } from './keys/object.js';
 import { RANGE } from './keys/range.js';
@@ -65,6 +66,7 @@ const ROWS: readonly Command[] = [
   ...SPACE_COMMANDS,
   ...SPACE_READS,
   ...INDEX_COMMANDS,
+  ...JOB_COMMANDS,
   ...commitCommands(findSentCommand),
   ...Object.values(COMMANDS_OF_TYPES).flat(),
   ...SCRIPT_COMMANDS,

@@ -1,4 +1,4 @@
-import { OutgoingBuffer, textBytes } from '@memdb/protocol';
+import { JobCommand, OutgoingBuffer, textBytes } from '@memdb/protocol';
 import { CLAIM } from '../../model/claim-words.js';
 import { databaseAt, isAtomicDatabase } from '../../model/database-prefix.js';
 import { latin1Of } from '../../model/page.js';
@@ -68,9 +68,13 @@ export class CommandScreen implements CommandsScreen {
     let isCheckedAtProposer = false;
     for (const sent of decodeCommands(encoded)) {
       const { name } = sent;
-      const lacking = name === LONG || name === ADOPT ? this.#missingToStore(granted, sent) : undefined;
+      const command = findSentCommand(name);
+      const lacking =
+        name === LONG || name === ADOPT
+          ? this.#missingToStore(granted, sent)
+          : missingQueue(granted, command?.name, sent.args);
       if (lacking !== undefined) return lacking;
-      isCheckedAtProposer ||= name === ROOT || findSentCommand(name)?.script !== undefined;
+      isCheckedAtProposer ||= name === ROOT || command?.script !== undefined;
     }
     if (isCheckedAtProposer) this.#prependRights(granted, encoded);
     return undefined;
@@ -109,6 +113,24 @@ export class CommandScreen implements CommandsScreen {
     out.appendRange(bytes, view, start + 1, length - 1);
     encoded.point(out.bytes, out.view, 0, out.end);
   }
+}
+
+/** Whoever adds a job needs the right to write the name of its queue. Hot path. */
+function missingQueue(
+  granted: Rights,
+  command: string | undefined,
+  args: readonly string[],
+  at = 0,
+): string | undefined {
+  if (command === JobCommand.enqueue || command === JobCommand.load)
+    return granted.missingKey('write', textBytes(args[at] ?? ''));
+  if (command !== 'memdb.commit' || at !== 0) return undefined;
+  // The proposer refuses a commit with any other count.
+  for (let write = 0; Number(args[write]) >= 1; write += 1 + Number(args[write])) {
+    const missing = missingQueue(granted, args[write + 1], args, write + 2);
+    if (missing !== undefined) return missing;
+  }
+  return undefined;
 }
 
 /**

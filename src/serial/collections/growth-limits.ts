@@ -166,5 +166,6 @@ function sizeOf({ value = '', isRoot }: StoredContent): Size {
   // The pages of a tree have not been stored yet, so its keys are not counted.
   const { keys: count, isRestoring } =
     collection !== undefined && collection.top === undefined ? collection.facts : NO_FACTS;
-  return { bytes: collection?.space?.bytes ?? collection?.bytes ?? value.length, count, isRestoring };
+  const ofSpace = collection?.space && collection.space.bytes + (collection.jobs?.bytes ?? 0);
+  return { bytes: ofSpace ?? collection?.bytes ?? value.length, count, isRestoring };
 }

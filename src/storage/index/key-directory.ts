@@ -525,8 +525,10 @@ export class KeyDirectory {
     this.#adjustKeyCounts(kind, view, offset, 1);
     this.applications.count(partition, view, offset, 1);
     this.forgettable.note(partition, kind, view, offset, 1);
-    const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
-    if (root !== 0) this.pages.addReferencesOfRoot(hash, view, root);
+    const root = kind === RecordKind.serial ? collectionRootOffset(view, offset) : 0;
+    if (root === 0) return;
+    this.census.queues.count(partition, view, offset, root, 1);
+    if (this.pages.isCountingReferences) this.pages.addReferencesOfRoot(hash, view, root);
   }
 
   /** Updates the digests and key counts for a record that was removed from the index, and marks the record dead. */
@@ -538,8 +540,9 @@ export class KeyDirectory {
     this.applications.count(partition, view, offset, -1);
     this.forgettable.note(partition, kind, view, offset, -1);
     this.changedLocks.note(kind, segment, offset);
-    const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
-    if (root !== 0) {
+    const root = kind === RecordKind.serial ? collectionRootOffset(view, offset) : 0;
+    if (root !== 0) this.census.queues.count(partition, view, offset, root, -1);
+    if (root !== 0 && this.pages.isCountingReferences) {
       // A flipped bit in the name of a page would free another one.
       verifyRecord(segment, offset);
       this.pages.removeReferencesOfRoot(view, root);

@@ -55,7 +55,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     why: 'Only a write removes the expired keys of a space.',
     workload: 'space-recovery',
     file: 'dist/src/serial/collections/commands.js',
-    find: 'if (this.isTurnOver || keys.keys.dueMs > keys.nowMs)',
+    find: 'if (this.isTurnOver || keys.dueMs > keys.nowMs)',
     replace: 'if (true)',
   },
   {

@@ -65,14 +65,14 @@ function hold(keys: KeySpace, [wanted]: Arguments): Reply {
   const space = spaceOf(keys);
   const { rows, rest } = lastPageOf(keys);
   if (rest === undefined || rows >= (numberOf(wanted) || Number.POSITIVE_INFINITY)) return null;
-  return [...guardOf(space.keys, space.nowMs, rest), ...(space.pin?.() ?? [])];
+  return [...guardOf(space.keys, space.nowMs, rest), ...(space.host?.pin() ?? [])];
 }
 
 export const SPACE_READS: readonly Command[] = [
   read(SpaceCommand.changes, 5, changes, { keys: NO_KEYS }),
   read(SpaceCommand.guard, 1, guard, { keys: NO_KEYS }),
   read(SpaceCommand.hold, 2, hold, { keys: NO_KEYS }),
-  read(SpaceCommand.pin, 1, (keys) => spaceOf(keys).pin?.() ?? null, { keys: NO_KEYS }),
+  read(SpaceCommand.pin, 1, (keys) => spaceOf(keys).host?.pin() ?? null, { keys: NO_KEYS }),
   // The node has chosen the root by it.
   read(SpaceCommand.at, -2, () => OK, { keys: NO_KEYS }),
 ];

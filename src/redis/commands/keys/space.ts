@@ -1,4 +1,4 @@
-import { CollectionType, SpaceCommand } from '@memdb/protocol';
+import { CollectionType, JOB_STATES, SpaceCommand } from '@memdb/protocol';
 import { Space } from '../../../collections/spaces/space.js';
 import type { Arguments } from '../core/arguments.js';
 import { type Command, commandsOf, NO_KEYS } from '../core/command.js';
@@ -24,7 +24,12 @@ export function markedSpaceOf(keys: KeySpace): Space {
 
 function size(keys: KeySpace): Reply {
   const space = spaceOf(keys);
-  return space.exists ? [space.size, space.bytes, space.expiresAtMs] : [0, 0, 0];
+  if (!space.exists) return [0, 0, 0];
+  const sizes = [space.size, space.bytes, space.expiresAtMs];
+  const { jobs } = space;
+  if (jobs?.isEmpty !== false) return sizes;
+  const counts = jobs.queuesAt(space.nowMs).flatMap((facts) => JOB_STATES.map((state) => facts[state]));
+  return [...sizes, counts.reduce((sum, count) => sum + count, 0), jobs.receiptCount];
 }
 
 function expire(keys: KeySpace, words: Arguments): Reply {

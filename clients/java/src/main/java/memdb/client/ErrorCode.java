@@ -77,7 +77,11 @@ public enum ErrorCode {
   /** The write would give two rows the same fields in a unique index. */
   DUPLICATE(64, false),
   /** The call needs an index that is not complete yet. */
-  INDEX_BUILDING(65, true);
+  INDEX_BUILDING(65, true),
+  /** This attempt of a job no longer has its lease, so it cannot finish the job. */
+  LEASE_LOST(66, false),
+  /** The job was first due over seven days ago, so its receipt may be gone. */
+  TOO_LATE(67, false);
 
   final int number;
   /** The default. An error that a node sends has its own flag. */
