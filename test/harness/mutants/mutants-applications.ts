@@ -21,7 +21,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
     name: 'popped-elements-are-not-counted',
     why: 'The long replies that a collection keeps for retries are neither counted nor forgotten.',
     workload: 'hot-fixed-inside',
-    file: 'dist/src/model/retry-bytes.js',
+    file: 'dist/src/model/root-walk.js',
     find: 'bytes += this.#skipValue();',
     replace: 'this.#skipValue();',
   },
