@@ -33,7 +33,8 @@ interface KeyNameProps {
 export function KeyName({ named, to, isWhole = false }: KeyNameProps) {
   const canEdit = useCanEdit();
   const { database, key, keyCut, counter, application, store } = named;
-  if (key === '')
+  const hidden = isWhole ? 0 : hiddenLength(named);
+  if (key.length === hidden)
     return (
       <span class="muted">
         all of{' '}
@@ -46,7 +47,6 @@ export function KeyName({ named, to, isWhole = false }: KeyNameProps) {
         )}
       </span>
     );
-  const hidden = isWhole || key.length === hiddenLength(named) ? 0 : hiddenLength(named);
   const text = showName(byteTextOfKey(named), hidden);
   const isCut = keyCut === true || text.length > SHOWN_CHARACTERS_MAX;
   const name = <code>{isCut ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text}</code>;
