@@ -16,6 +16,8 @@ export interface QueueFacts extends JobCounts {
   readonly ready: number;
   /** How many jobs all takes have asked for. By it a node sees that its offers were used. */
   readonly asked: number;
+  /** When the oldest failed or held job was first due. */
+  readonly stoppedDueMs: number;
 }
 
 /** Follows the summary and the times of a root that has jobs or receipts (docs/design/log-format.md#jobs). */
@@ -28,8 +30,8 @@ interface Fields {
 
 /** The numbers that follow a queue's name in a root. Hot path. */
 export function numbersOfQueue(facts: QueueFacts): number[] {
-  const { number, waiting, running, failed, held, dueMs, leaseMs, perSpace, ready, asked } = facts;
-  return [number, waiting, running, failed, held, dueMs, leaseMs, perSpace, ready, asked];
+  const { number, waiting, running, failed, held, dueMs, leaseMs, perSpace, ready, asked, stoppedDueMs } = facts;
+  return [number, waiting, running, failed, held, dueMs, leaseMs, perSpace, ready, asked, stoppedDueMs];
 }
 
 /** Reads what follows the mark: the number of queues, and their facts. Hot path. */
@@ -49,6 +51,7 @@ export function readQueues(fields: Fields): QueueFacts[] {
       perSpace: fields.varint(),
       ready: fields.varint(),
       asked: fields.varint(),
+      stoppedDueMs: fields.varint(),
     });
   return queues;
 }

@@ -24,7 +24,17 @@ const space = fc
     if (hasMarks) top.marks = { versions: top.counts, gaps: top.counts.map((count, at) => count * (at % 2)) };
     const marked = hasMarks ? { lastGap: large, indexEntries: 3 } : undefined;
     const counts = { waiting: large, running: 1, failed: 0, held: 200 };
-    const queue = { name, number: 1, ...counts, dueMs: large, leaseMs: 0, perSpace: 0, ready: 2, asked: large };
+    const queue = {
+      name,
+      number: 1,
+      ...counts,
+      dueMs: large,
+      leaseMs: 0,
+      perSpace: 0,
+      ready: 2,
+      asked: large,
+      stoppedDueMs: large,
+    };
     const facts = { bytes: large, firstVersion: 1, versionFloor: large, baseVersion: 9, marked };
     return collectionOfSpace(top, facts, ofJobs ? { top: ofJobs, queues: [queue, queue], bytes: large } : undefined);
   });

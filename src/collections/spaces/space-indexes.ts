@@ -7,9 +7,9 @@ import { PageTooLongError } from '../working-set.js';
 import { FIELDS_END, fieldsOf, type IndexDefinition, isRowName, parseDefinition } from './index-definition.js';
 import { NULL_FIELD } from './index-fields.js';
 import { membersOf } from './json-members.js';
-import { IndexRange } from './space-range.js';
+import { SpaceRange } from './space-range.js';
 
-const { definitions: DEFINITIONS, indexEntries: ENTRIES } = IndexRange;
+const { definitions: DEFINITIONS, indexEntries: ENTRIES } = SpaceRange;
 /** The value of an entry of a unique index that has a null field, and so is never a duplicate. Other entries have none. */
 const HAS_NULL = 'n';
 /** The fuel for scanning a byte of a row, and for which a step of a build goes on. */

@@ -26,7 +26,23 @@ interface State {
 }
 
 const NO_JOBS: State = { queues: [], bytes: 0 };
-const NO_COUNTS = { waiting: 0, running: 0, failed: 0, held: 0, dueMs: 0, leaseMs: 0, perSpace: 0, ready: 0, asked: 0 };
+const NO_COUNTS = {
+  waiting: 0,
+  running: 0,
+  failed: 0,
+  held: 0,
+  dueMs: 0,
+  leaseMs: 0,
+  perSpace: 0,
+  ready: 0,
+  asked: 0,
+  stoppedDueMs: 0,
+};
+
+/** Whether a space need no longer keep this receipt. */
+export function isOutdated({ firstDueMs }: Receipt, nowMs: number): boolean {
+  return firstDueMs + ONCE_MS + RECEIPT_MARGIN_MS <= nowMs;
+}
 
 const receiptKeyOf = (id: string, firstDueMs: number): string => JobRange.receipts + sortableNumber(firstDueMs) + id;
 

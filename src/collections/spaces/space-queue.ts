@@ -8,7 +8,16 @@ import { fuelToStore } from '../work.js';
 import { JobRange } from './space-range.js';
 
 /** The letter after a queue's number in the keys of the tree (docs/design/log-format.md#jobs). */
-const Range = { behind: 'b', error: 'e', failed: 'f', held: 'h', first: 'o', running: 'r', waiting: 'w' } as const;
+const Range = {
+  behind: 'b',
+  error: 'e',
+  failed: 'f',
+  held: 'h',
+  first: 'o',
+  running: 'r',
+  stopped: 's',
+  waiting: 'w',
+} as const;
 type JobRangeName = 'behind' | JobState;
 /** The length of what all keys of one range of a queue begin with. */
 const START_BYTES = 3;
@@ -119,13 +128,21 @@ export class SpaceQueue {
       tree.putStored(entry, data, -1, true);
     }
     this.grownBytes += (tree.count - count) * (JOB_BYTES + job.key.length + data.length);
+    if (range === 'failed' || range === 'held') tree.put(this.#stoppedEntryOf(job), '');
     this.isChanged = true;
   }
 
+  /** Orders the failed and held jobs by age. */
+  #stoppedEntryOf({ id, firstDueMs }: JobHead): string {
+    return this.#prefix + Range.stopped + sortableNumber(firstDueMs) + id;
+  }
+
   /** Returns its data. */
-  #remove({ entry, key }: Job): LeafValue {
+  #remove(job: Job): LeafValue {
+    const { range, entry, key } = job;
     const data = this.#tree.storedValueOf(entry) as LeafValue;
     this.#tree.delete(entry);
+    if (range === 'failed' || range === 'held') this.#tree.delete(this.#stoppedEntryOf(job));
     this.grownBytes -= JOB_BYTES + key.length + data.length;
     this.isChanged = true;
     return data;
@@ -143,7 +160,7 @@ export class SpaceQueue {
 
   /** The error of its last attempt that failed. */
   errorOf({ id }: Job): string | undefined {
-    return this.#tree.get(this.#prefix + Range.error + id);
+    return this.#tree.get(this.#prefix + Range.error + id) || undefined;
   }
 
   /** The entry that has the place of the first job with this key. */
@@ -309,11 +326,12 @@ export class SpaceQueue {
     this.enqueue({ ...job, attempts: isFailed ? 0 : job.attempts, timeMs }, this.#remove(job));
   }
 
-  /** Stores a job of a backup or an export. */
+  /** Stores a job of a backup or an export. Its error, even an empty one, stays as long as the job, and so keeps a second load out. */
   load(state: 'failed' | 'held', job: JobHead, data: string, error: string): void {
+    if (this.#tree.has(this.#prefix + Range.error + job.id)) return;
     if (state === 'failed') this.#put(state, '', job, data);
     else this.#lineUp(state, job, data);
-    if (error !== '') this.#keepError(job, error);
+    this.#keepError(job, error);
   }
 
   /** Up to `most` jobs in a state, after the one with this `entry`. The waiting jobs of each key come in their order. */
@@ -332,12 +350,15 @@ export class SpaceQueue {
     const [running, scheduled] = [this.#countOf('running'), this.#countOf('waiting')];
     const dueMs = scheduled === 0 ? 0 : this.#jobsAt('waiting', '', 1)[0].timeMs;
     const due = dueMs === 0 || dueMs > this.#nowMs ? 0 : this.#countOf('waiting', sortableNumber(this.#nowMs + 1));
+    const [failed, held] = [this.#countOf('failed'), this.#countOf('held')];
+    const stopped = failed + held === 0 ? undefined : this.#tree.keyAt(this.#tree.rankOf(this.#prefix + Range.stopped));
     return {
       ...facts,
       waiting: scheduled + this.#countOf('behind'),
       running,
-      failed: this.#countOf('failed'),
-      held: this.#countOf('held'),
+      failed,
+      held,
+      stoppedDueMs: stopped === undefined ? 0 : sortableNumberAt(stopped, START_BYTES),
       dueMs,
       leaseMs: running === 0 ? 0 : facts.leaseMs,
       ready: facts.perSpace === 0 ? due : Math.max(0, Math.min(due, facts.perSpace - running)),

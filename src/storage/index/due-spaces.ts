@@ -6,6 +6,7 @@ export class ListedSpace {
   dueMs = 0;
   ready = 0;
   asked = 0;
+  stoppedDueMs = 0;
   /** The jobs that workers were told of, and that no take has asked for yet. */
   offered = 0;
   /** Its place among the spaces of its queue: when it is to be looked at. */

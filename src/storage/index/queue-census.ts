@@ -87,6 +87,7 @@ export class QueueCensus {
     space.asked = facts.asked;
     space.ready = facts.ready;
     space.dueMs = facts.dueMs;
+    space.stoppedDueMs = facts.stoppedDueMs;
     space.isPassedOver = false;
     if (facts.failed + facts.held === 0) troubled.delete(space);
     else troubled.add(space);

@@ -176,6 +176,23 @@ test('held jobs pause no other, can be cancelled, and go on in the order of thei
   t.deepEqual(dataOf(take(space)), ['a']);
 });
 
+test('a job is loaded once in whatever state it is by then, and the root has the age of the oldest that is stopped', (t) => {
+  const space = new SpaceRounds();
+  const load = (id: string, state: string, dueMs: number) =>
+    space.one('memdb.load', 'q', state, id.repeat(16), '', 0, dueMs, dueMs, id, '');
+  const loadAll = () => [load('a', 'held', 700), load('b', 'held', 500), load('c', 'failed', 600)];
+  const oldest = () => space.collection?.jobs?.queues[0].stoppedDueMs;
+  loadAll();
+  loadAll();
+  t.deepEqual([countsOf(space), oldest(), listed(space, 'held')[0].error], [[0, 0, 1, 2], 500, null]);
+  space.one('memdb.resume', 'q');
+  take(space, 1);
+  loadAll();
+  t.deepEqual([countsOf(space), oldest()], [[1, 1, 1, 0], 600]);
+  space.one('memdb.retry', 'q', 'c'.repeat(16));
+  t.is(oldest(), 0);
+});
+
 test('a space takes one receipt for a job, refuses the job after seven days, and forgets it only later', (t) => {
   const space = new SpaceRounds();
   const job = ['i'.repeat(16), space.nowMs];

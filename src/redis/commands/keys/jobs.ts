@@ -167,7 +167,8 @@ function keep(keys: KeySpace, args: Arguments): Reply {
   const [id, firstDueMs, result, mode] = args;
   checkBytes('The result of once', result, JOB_LIMITS.dataBytes);
   if (mode !== 'load' && receipt(keys, args) !== null) throw new RedisError('RECEIPT Another attempt has committed.');
-  space.keepReceipt({ id: idOf(id), firstDueMs: wholeOf(firstDueMs), result });
+  const kept = { id: idOf(id), firstDueMs: wholeOf(firstDueMs), result };
+  if (mode !== 'load' || space.jobs?.resultOf(kept.id, kept.firstDueMs) === undefined) space.keepReceipt(kept);
   return OK;
 }
 
