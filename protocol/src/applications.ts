@@ -163,9 +163,14 @@ export function keyIdOfApplication(name: string, salt: string): string {
   return `${name}.${salt.slice(0, KEY_ID_DIGITS)}`;
 }
 
-/** Whether an id has the form of that application's access keys, also of those that have ended. */
+/** The application of whose access keys an id has the form, also of those that have ended. It need not exist. */
+export function applicationOfKeyId(keyId: string): string | undefined {
+  const name = /^(.*)\.[0-9a-f]{8}$/.exec(keyId)?.[1];
+  return name !== undefined && APPLICATION_NAME.test(name) ? name : undefined;
+}
+
 export function isKeyOfApplication(keyId: string, name: string): boolean {
-  return keyId.startsWith(name) && /^\.[0-9a-f]{8}$/.test(keyId.slice(name.length));
+  return applicationOfKeyId(keyId) === name;
 }
 
 export function ownerOfDatabase(all: readonly WireApplication[], database: number): WireApplication | undefined {

@@ -99,6 +99,8 @@ const CLIENT_TOO_OLD =
 export class ServerHandshake {
   /** The hash of `hello` and `welcome`, which no other connection has. Empty until both are known. */
   transcript: Uint8Array = new Uint8Array(0);
+  /** The access key that the peer has named, whether or not it has proved it. */
+  claimedKeyId = '';
   readonly #options: ServerHandshakeOptions;
   #state: ServerState = { kind: 'awaiting-hello' };
 
@@ -180,6 +182,7 @@ export class ServerHandshake {
     const { identity, clusterId, nodeNumber, generation, bootNonce, random } = this.#options;
     const { keyAgreement = naclAgreement } = this.#options;
     const hello = decodeHello(helloBody);
+    this.claimedKeyId = hello.keyId;
     const refusal = this.#refuseIfHelloUnacceptable(hello, out);
     if (refusal !== undefined) return refusal;
     const offer = offerOf(this.#options);

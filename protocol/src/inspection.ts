@@ -8,7 +8,9 @@ export interface ReportedKey {
   readonly database: number;
   /** In base64. Empty for an operation on a whole database. */
   readonly key: string;
-  /** Set if `key` is only the beginning of the key. */
+  /** If `key` is a space: the key in it, in base64. */
+  readonly innerKey?: string;
+  /** Set if `innerKey`, or without one `key`, is only the beginning of the name. */
   readonly isCut?: true;
   /** Set if `key` is the name of a counter. */
   readonly isCounter?: true;

@@ -1,6 +1,7 @@
 import {
   type ApplicationsReport,
   CounterEntryList,
+  evictingRoomOf,
   hasUnevenApplications,
   isRestoring,
   type LimitReport,
@@ -43,8 +44,6 @@ export interface ApplicationLimitsOptions extends ApplicationUsageOptions {
  */
 export type WriteKind = 'value' | 'no-value' | 'evaluated' | 'repeat' | 'add' | 'subtraction' | 'serial-add';
 
-/** The databases that evict take this share of what the rest of their application leaves, so that plain writes find room. */
-const EVICTING_SHARE = 0.9;
 /** Hashing may give a node this much more than its share, which is no reason to warn. */
 const HASHING_SLACK = 1 / 16;
 
@@ -375,7 +374,7 @@ export class ApplicationLimits {
       if (policy === 'noeviction') return left;
       if (used !== share.usedBytes) Object.assign(share, { usedBytes: used, bytes: this.#shareOf(tally, number) });
       // Another database may be slow to give up its excess, or unable to. This one then only stops growing.
-      return Math.min(share.bytes, Math.max(size, EVICTING_SHARE * left));
+      return Math.min(share.bytes, Math.max(size, evictingRoomOf(left)));
     };
     return {
       policy,
@@ -390,10 +389,7 @@ export class ApplicationLimits {
     const sizes = (this.#evicting.get(tally) ?? []).map((other) =>
       other === number ? Number.POSITIVE_INFINITY : this.#usage.sizeOf(tally, other),
     );
-    return equalShare(
-      EVICTING_SHARE * Math.max(0, tally.application.limitBytes - this.#unevictableBytes(tally)),
-      sizes,
-    );
+    return equalShare(evictingRoomOf(tally.application.limitBytes - this.#unevictableBytes(tally)), sizes);
   }
 
   #registerGauges(application: string): void {

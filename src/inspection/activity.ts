@@ -10,6 +10,8 @@ const KEYS_REPORTED = 100;
 const SAMPLES_MIN = 3;
 /** Scripts may invent error codes. A client key's further codes count as `other`. */
 const ERROR_CODES_MAX = 16;
+/** Anybody can name an access key at a login. A period with this many takes no further ones from refused logins. */
+const CLIENTS_MAX = 512;
 
 /** An answered operation that stands for `weight` operations. */
 export interface Sample {
@@ -66,7 +68,8 @@ class Period {
   }
 
   loadOfKey(key: NamedKey): KeyLoad {
-    const id = String.fromCharCode(key.database, Number(key.isCounter)) + key.name;
+    const { database, isCounter, name, innerName } = key;
+    const id = String.fromCharCode(database, Number(isCounter), name.length) + name + (innerName ?? '');
     const load = this.keys.get(id) ?? new KeyLoad(key);
     this.keys.set(id, load);
     return load;
@@ -99,8 +102,15 @@ export class Activity {
     client.add(sample);
     addTo(client.byOperation, sample.operation, sample.weight);
     if (sample.key.name === '') return;
-    if (period.keys.size === KEYS_MAX) period.forgetColderKeys();
+    if (period.keys.size >= KEYS_MAX) period.forgetColderKeys();
     period.loadOfKey(sample.key).add(sample);
+    // A space may be hot though none of its keys is.
+    if (sample.key.innerName) period.loadOfKey({ ...sample.key, innerName: undefined, isCut: false }).add(sample);
+  }
+
+  addRefusedLogin(keyId: string, nowMs: number): void {
+    const { clients } = this.#periodAt(nowMs);
+    if (clients.size < CLIENTS_MAX || clients.has(keyId)) this.addError(keyId, 'authentication-failed', nowMs);
   }
 
   addError(clientKey: string, code: string, nowMs: number): void {

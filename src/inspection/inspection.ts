@@ -1,4 +1,10 @@
-import { type ActivityReport, Namespace, type ReportedConnection, type SlowRequestsReport } from '@memdb/protocol';
+import {
+  type ActivityReport,
+  applicationOfKeyId,
+  Namespace,
+  type ReportedConnection,
+  type SlowRequestsReport,
+} from '@memdb/protocol';
 import { isAtomicDatabase } from '../model/database-prefix.js';
 import { listHolders } from '../model/edit-line.js';
 import { DEFAULT_TRACE_ONE_IN_N } from '../model/limits.js';
@@ -13,7 +19,7 @@ import { changesLine } from '../serial/lock-guard.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { Activity } from './activity.js';
 import type { ClientConnection } from './client-connection.js';
-import { keyInDatabase, type NamedKey, namedKeyOf, reportedKeyOf } from './named-key.js';
+import { keyInDatabase, keyInSpace, type NamedKey, namedKeyOf, reportedKeyOf } from './named-key.js';
 import { Sampler } from './sampler.js';
 import { SlowLog, type SlowRequest } from './slow-log.js';
 import { TicketSenders } from './ticket-senders.js';
@@ -78,8 +84,7 @@ export class Inspection {
     const hasCommands = serial?.task === 'query' || serial?.task === 'execute';
     const subject = hasCommands ? this.#options.subjectOf(serial.change.value) : undefined;
     const outer = storedKeyOf(request, serial);
-    const isInside = subject?.key !== undefined && isAtomicDatabase(outer.database);
-    this.#follow(request, weight, isInside ? keyInDatabase(outer.database, subject.key) : outer, subject);
+    this.#follow(request, weight, keyOfCommands(outer, subject?.key, serial?.isInSpace === true), subject);
   }
 
   /** Like `onOperation`, for a page of a scan or a range. Its prefix stands in the place of a key. Hot path. */
@@ -184,6 +189,12 @@ export class Inspection {
     this.#activity.addError(clientKey, code, this.#options.clock.monotonicMs());
   }
 
+  /** Only an id that may be an application's is kept, since somebody may have typed a password in its place. */
+  countRefusedLogin(keyId: string): void {
+    if (applicationOfKeyId(keyId) !== undefined)
+      this.#activity.addRefusedLogin(keyId, this.#options.clock.monotonicMs());
+  }
+
   /** A request that takes at least this long is slow. */
   get thresholdMs(): number {
     return this.#options.operationLog.slowMs;
@@ -214,6 +225,13 @@ export class Inspection {
       return { ...describe(), atMs, protocol, address, clientKey, clientName };
     });
   }
+}
+
+/** What commands are about that were sent to the stored key `outer`, if the first of them names `inner`. */
+function keyOfCommands(outer: NamedKey, inner: Uint8Array | undefined, isInSpace: boolean): NamedKey {
+  if (inner === undefined) return outer;
+  if (isInSpace) return keyInSpace(outer, inner);
+  return isAtomicDatabase(outer.database) ? keyInDatabase(outer.database, inner) : outer;
 }
 
 function storedKeyOf({ opcode, keyValue }: Request, serial: SerialOperation | undefined): NamedKey {

@@ -11,12 +11,19 @@ export interface NamedKey {
   readonly database: number;
   /** The key's first bytes, one character for each. Of a listing it is the prefix. Empty for a request about a whole database. */
   readonly name: string;
+  /** If `name` is that of a space: the key in it, likewise. */
+  readonly innerName?: string | undefined;
   readonly isCut: boolean;
   readonly isCounter: boolean;
 }
 
 export function keyInDatabase(database: number, name: Uint8Array): NamedKey {
   return nameIn(database, name, 0, name.length, false);
+}
+
+export function keyInSpace(space: NamedKey, inner: Uint8Array): NamedKey {
+  const { name, isCut } = keyInDatabase(0, inner);
+  return space.isCut ? space : { ...space, innerName: name, isCut };
 }
 
 /** Splits a stored key, which may begin with the prefix of a Redis database. */
@@ -31,6 +38,7 @@ function nameIn(database: number, bytes: Uint8Array, start: number, end: number,
   return { database, name: latin1Of(bytes, start, isCut ? start + NAME_BYTES_MAX : end), isCut, isCounter };
 }
 
-export function reportedKeyOf({ database, name, isCut, isCounter }: NamedKey): ReportedKey {
-  return { database, key: btoa(name), ...(isCut && { isCut }), ...(isCounter && { isCounter }) };
+export function reportedKeyOf({ database, name, innerName, isCut, isCounter }: NamedKey): ReportedKey {
+  const inner = innerName !== undefined && { innerKey: btoa(innerName) };
+  return { database, key: btoa(name), ...inner, ...(isCut && { isCut }), ...(isCounter && { isCounter }) };
 }

@@ -1,4 +1,4 @@
-import { IDEMPOTENCY_RECORD_PREFIX } from '@memdb/protocol';
+import { IDEMPOTENCY_RECORD_PREFIX, LOGOUT_RECORD_PREFIX } from '@memdb/protocol';
 
 /**
  * The stored key that holds all libraries of functions (docs/design/commands.md#functions), with one character for each
@@ -15,6 +15,11 @@ export function isLibrariesKey(bytes: Uint8Array | DataView, start = 0, length: 
 export function isHiddenKey(bytes: Uint8Array | DataView, start = 0, length: number = bytes.byteLength): boolean {
   if (isLibrariesKey(bytes, start, length)) return true;
   return length > IDEMPOTENCY_RECORD_PREFIX.length && beginsWith(bytes, start, IDEMPOTENCY_RECORD_PREFIX);
+}
+
+/** Whether a stored key is a manager's record of a logout. */
+export function isLogoutKey(bytes: Uint8Array | DataView, start: number, length: number): boolean {
+  return length > LOGOUT_RECORD_PREFIX.length && beginsWith(bytes, start, LOGOUT_RECORD_PREFIX);
 }
 
 function beginsWith(bytes: Uint8Array | DataView, start: number, prefix: string): boolean {

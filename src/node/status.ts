@@ -89,6 +89,7 @@ export function nodeStatus(node: NodeState): NodeStatus {
     transfer: node.transfers?.progress(),
     waitingChanges: node.reconfigurer?.waiting.length ?? 0,
     waiting: node.reconfigurer?.waiting ?? [],
+    changesBlockedBy: node.reconfigurer?.blockedReason,
     storage: store?.stats(),
     keyspace: node.keyspace,
     atomicDatabases: node.atomicDatabases,

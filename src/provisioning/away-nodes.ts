@@ -1,7 +1,7 @@
 import type { Client, ClusterTopology } from '@memdb/client';
 import { impossibleRemovalText } from '../cluster/reconfiguration/impossible-removal.js';
 import { lossOf } from '../cluster/reconfiguration/promotion.js';
-import { formatNodeList } from '../model/away-text.js';
+import { formatNodeList, lostMajorityText } from '../model/away-text.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import { isMissedBy, readStatuses } from './node-statuses.js';
 
@@ -49,4 +49,13 @@ export async function requireAllPartitions(client: Client, outcome: string): Pro
   if (away.advice === undefined) return away;
   const message = `${outcome}, because it needs a majority of the replicas of each key. ${away.advice}`;
   throw new CliError('nodes-missing', ExitCode.unreachable, message);
+}
+
+/** Throws `CliError`, whose message begins with `outcome`, if too many nodes are away to decide an epoch. */
+export async function requireMajority(client: Client, outcome: string): Promise<void> {
+  const { numbers } = await findAwayNodes(client);
+  if (numbers.length === 0) return;
+  const { nodes } = await client.admin.topology(undefined, { timeoutMs: PROBE_MS });
+  const advice = lostMajorityText(nodes, (node) => numbers.includes(node));
+  if (advice !== undefined) throw new CliError('nodes-missing', ExitCode.unreachable, `${outcome}: ${advice}`);
 }

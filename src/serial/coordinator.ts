@@ -14,6 +14,7 @@ import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
+import { isLogoutKey } from '../model/libraries-key.js';
 import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -157,6 +158,8 @@ export class SerialCoordinator
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
     // Whether commands or the edits of a lock make their key larger shows only when they have run.
     if (writtenBytes === 0 || isRepeated || operation.task === 'execute' || changesLine(operation)) return undefined;
+    // A token must end on a full cluster too. The managers bound the number of these records.
+    if (isLogoutKey(key.bytes, key.start, key.length)) return undefined;
     const { store } = this.options;
     if (store.admission(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
       return ERROR_BY_STORE_ADMISSION_RESULT['memory-full'];

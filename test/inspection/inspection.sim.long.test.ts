@@ -1,6 +1,7 @@
 import { type Client, createClient } from '@memdb/client';
 import { clusterActivity, clusterConnections, clusterSlowRequests } from '@memdb/client/tools';
 import test from 'ava';
+import { keyText } from '../../src/cli/commands/report-text.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { simulateInspection } from '../harness/simulator/scenarios/inspection.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
@@ -159,4 +160,28 @@ test("the errors of a collection's calls count once, and so do those of a transa
   for (const { errors } of reports.flatMap(({ clients }) => clients))
     for (const [code, count] of Object.entries(errors)) counts[code] = (counts[code] ?? 0) + count;
   t.deepEqual(counts, { WRONGTYPE: 20, BOUNDS: 1 });
+});
+
+test('the reports name the key inside a space, and the space as a whole', async (t) => {
+  const stage = new Stage({ nodes: 1 });
+  const acme = stage.client.space('acme');
+  for (const key of ['plan', 'plan', 'seats']) await stage.settle(acme.set(key, 'x'));
+  const { keys } = await stage.settle(clusterActivity(stage.admin));
+  t.deepEqual(
+    keys.map((one) => keyText(one)),
+    ['"acme"', '"plan" in the space "acme"', '"seats" in the space "acme"'],
+  );
+});
+
+test("a refused login counts under the access key that it names, if that may be an application's", async (t) => {
+  const stage = new Stage({ nodes: 1 });
+  const key = { id: 'shop.0123abcd', secret: new Uint8Array(32) };
+  const seeds = [{ host: 'n1', port: SIM_PORT }];
+  await t.throwsAsync(stage.settle(createClient({ ports: stage.world.createPorts('old'), seeds, key }).get('k')));
+  await stage.redis('AUTH blog.0123abcd wrong', 'AUTH a-password-in-the-wrong-place wrong');
+  const { clients } = await stage.settle(clusterActivity(stage.admin));
+  t.deepEqual(
+    clients.flatMap(({ clientKey, errors }) => (errors[0]?.name === 'authentication-failed' ? clientKey : [])).sort(),
+    ['blog.0123abcd', 'shop.0123abcd'],
+  );
 });

@@ -29,3 +29,24 @@ staged(
     }
   },
 );
+
+staged(
+  'without a majority no change of an application is sent, so none happens later',
+  { nodes: 3 },
+  async (t, stage) => {
+    const { cluster, ports } = stage;
+    const applications = new Applications(operatorOptions(cluster, ports, 10_000));
+    await applications.create('shop', { memory: '1MiB' });
+    await applications.rotate('shop');
+    for (const node of ['n2', 'n3']) cluster.crash(node);
+    await stage.pause(2000);
+    for (const change of [
+      () => applications.remove('shop'),
+      () => applications.finishRotation('shop'),
+      () => applications.set('shop', { memory: '2MiB' }),
+      () => applications.set('shop', { databases: 1 }),
+    ])
+      await t.throwsAsync(change, { code: 'nodes-missing', message: /^shop is not changed: node 2 .*, node 3 / });
+    t.deepEqual(cluster.node('n1').reconfigurer?.waiting, []);
+  },
+);

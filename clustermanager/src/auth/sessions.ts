@@ -1,5 +1,5 @@
 import { type Client, MemDbError } from '@memdb/client';
-import { IDEMPOTENCY_RECORD_PREFIX, textBytes } from '@memdb/protocol';
+import { LOGOUT_RECORD_PREFIX, textBytes } from '@memdb/protocol';
 import { SESSION_LEASE_MS, SESSION_OUTAGE_GRACE_MS, SESSION_READ_TIMEOUT_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
 import type { Principal, Tokens } from './tokens.js';
@@ -159,5 +159,5 @@ export class Sessions {
 }
 
 function recordOf({ sessionId }: Session): Uint8Array {
-  return textBytes(`${IDEMPOTENCY_RECORD_PREFIX}logout:${sessionId}`);
+  return textBytes(`${LOGOUT_RECORD_PREFIX}${sessionId}`);
 }

@@ -6,7 +6,11 @@ import type { Report } from '../context/report.js';
 /** What the commands that list keys, clients and requests have in common. */
 
 /** A key on one line: quoted and escaped, or in base64 if it is not UTF-8. `-` stands for a whole database. */
-export function keyText({ key, keyBase64, keyCut, counter }: ShownKey, lengthMax = 120): string {
+export function keyText({ key, keyBase64, inner, keyCut, counter }: ShownKey, lengthMax = 120): string {
+  if (inner !== undefined) {
+    const space = keyText({ database: 0, key, ...(keyBase64 && { keyBase64 }) }, lengthMax);
+    return `${keyText({ database: 0, ...inner, ...(keyCut && { keyCut }) }, lengthMax)} in the space ${space}`;
+  }
   if (key === '') return '-';
   const text = keyBase64 === undefined ? quoteText(key) : `base64:${keyBase64}`;
   return `${text.slice(0, lengthMax)}${keyCut || text.length > lengthMax ? '…' : ''}${counter ? ' (counter)' : ''}`;

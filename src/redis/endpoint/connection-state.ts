@@ -22,7 +22,7 @@ import { type ClientKey, currentKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {
   readonly clientKeys: () => readonly ClientKey[];
-  readonly onAuthenticationFailed: () => void;
+  readonly onAuthenticationFailed: (user: string) => void;
 }
 
 const CLIENT_NAME_PATTERN = /^[!-~]*$/;
@@ -171,7 +171,7 @@ export class ConnectionState {
     const key =
       keyOfPassword(keys, id, password) ?? (id === DEFAULT_USER ? keyOfPassword(keys, undefined, password) : undefined);
     if (key === undefined) {
-      this.#context.onAuthenticationFailed();
+      this.#context.onAuthenticationFailed(id);
       throw new RedisError(WRONG_PASSWORD);
     }
     this.#takeKey(key, this.#range.numberOf(this.#database));

@@ -14,6 +14,7 @@ import {
   tryOnKey,
 } from './database-commands.js';
 import { inParallel } from './in-parallel.js';
+import { isHeldLock } from './locks.js';
 import { type ShownKey, shownKeyOf } from './shown-key.js';
 
 export type KeyFacts = ShownKey & {
@@ -24,6 +25,7 @@ export type KeyFacts = ShownKey & {
   /** The number of a collection's elements, or of a space's keys. */
   readonly elements?: number;
   readonly expiresAt: string | null;
+  readonly isLock?: true;
 };
 
 /** Each read of a string transfers its value, so only a few run at a time. */
@@ -56,7 +58,8 @@ async function readFacts(client: Client, place: KeyPlace, options?: OperationOpt
     const { bytes, expiresAt } = await client.getVersion(storedKeyOf(place), options);
     if (bytes === undefined) return [];
     const expiry = expiresAt?.toISOString() ?? null;
-    return [{ ...shownKeyOf(database, name), type: 'string', bytes: bytes.length, expiresAt: expiry }];
+    const lock = isHeldLock(storedKeyOf(place), bytes) && { isLock: true as const };
+    return [{ ...shownKeyOf(database, name), type: 'string', bytes: bytes.length, expiresAt: expiry, ...lock }];
   } catch (error) {
     if (!(error instanceof MemDbError) || error.code !== 'wrong-type') throw error;
     return queryFacts(client, place, [name], options);

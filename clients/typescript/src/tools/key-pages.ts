@@ -19,6 +19,7 @@ import type { OperationOptions, WriteOptions } from '../options.js';
 import { holderOf, isAtomic, type KeyHolder, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 import { inParallel } from './in-parallel.js';
 import { describeKeys } from './key-facts.js';
+import { isHeldLock } from './locks.js';
 
 /** The keys of a Redis database or a space that begin with a prefix. */
 export interface KeyRange extends KeyHolder {
@@ -28,6 +29,8 @@ export interface KeyRange extends KeyHolder {
 export interface KeyPage {
   /** In no particular order. A page may have none, and yet not be the last. */
   readonly names: readonly Uint8Array[];
+  /** With `sizesSpaces`: how many of the names are held locks. */
+  readonly locks?: number;
   /** Where the next page begins; undefined after the last. */
   readonly cursor: string | undefined;
   /** With `sizesSpaces`: the number of keys in each space among the names. */
@@ -125,7 +128,15 @@ async function readStoredPage(
   if (typed === undefined) return named;
   const strings = new Set(typed.keys.filter(({ kind }) => kind === ScannedKind.string).map(({ key }) => key));
   const facts = await describeKeys(client, 0, [...new Set(listed).difference(strings)], options);
-  return { ...named, spaceSizes: facts.filter(({ type }) => type === 'space').map(({ elements = 0 }) => elements) };
+  const isListed = new Set(listed);
+  const locks =
+    typed.keys.filter(({ key, value }) => strings.has(key) && isListed.has(key) && isHeldLock(key, value)).length +
+    facts.filter(({ isLock }) => isLock).length;
+  return {
+    ...named,
+    locks,
+    spaceSizes: facts.filter(({ type }) => type === 'space').map(({ elements = 0 }) => elements),
+  };
 }
 
 async function placeAfter(client: Client, key: Uint8Array, options: OperationOptions): Promise<ScanPlace> {

@@ -1,3 +1,4 @@
+import { Buffer } from 'node:buffer';
 import {
   decodeLockLine,
   isLineOfKey,
@@ -104,6 +105,14 @@ async function readLine(client: Client, name: Uint8Array): Promise<LockTicket[]>
     if (error instanceof MemDbError && error.code === 'wrong-type') return [];
     throw error;
   }
+}
+
+/** Whether this value makes the stored key a held lock, which no deletion removes. */
+export function isHeldLock(key: Uint8Array, value: Uint8Array): boolean {
+  // It spares most values the parsing.
+  if (!Buffer.from(value.buffer, value.byteOffset, value.length).includes('"leaseMs"')) return false;
+  const line = decodeLockLine(value);
+  return line !== undefined && isLineOfKey(line, key);
 }
 
 function showTicket({ holder, leaseMs, at, value }: LockTicket, address: string | undefined): ShownTicket {

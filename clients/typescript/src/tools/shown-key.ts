@@ -8,6 +8,8 @@ export type ShownKey = {
   readonly key: string;
   /** Present if the key is not UTF-8. */
   readonly keyBase64?: string;
+  /** Present if `key` is a space, and this key in it is meant. */
+  readonly inner?: { readonly key: string; readonly keyBase64?: string };
   /** Present if only the beginning of the key is known. */
   readonly keyCut?: true;
   /** Present if the key is the name of a counter. */
@@ -19,12 +21,18 @@ export function shownKeyOf(database: number, name: Uint8Array): ShownKey {
   return { database, key: bytes.toString(), ...(!isUtf8(bytes) && { keyBase64: bytes.toString('base64') }) };
 }
 
-export function showReportedKey({ database, key, isCut, isCounter }: ReportedKey): ShownKey {
+export function showReportedKey({ database, key, innerKey, isCut, isCounter }: ReportedKey): ShownKey {
   const shown = shownKeyOf(database, Buffer.from(key, 'base64'));
-  return { ...shown, ...(isCut && { keyCut: isCut }), ...(isCounter && { counter: isCounter }) };
+  const { database: _, ...inner } = shownKeyOf(database, Buffer.from(innerKey ?? '', 'base64'));
+  return {
+    ...shown,
+    ...(innerKey && { inner }),
+    ...(isCut && { keyCut: isCut }),
+    ...(isCounter && { counter: isCounter }),
+  };
 }
 
 /** A text that is the same for the reports of several nodes about one key. */
-export function idOfReportedKey({ database, key, isCounter }: ReportedKey): string {
-  return `${database} ${isCounter === true} ${key}`;
+export function idOfReportedKey({ database, key, innerKey, isCounter }: ReportedKey): string {
+  return `${database} ${isCounter === true} ${key} ${innerKey}`;
 }
