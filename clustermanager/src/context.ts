@@ -1,3 +1,4 @@
+import type { RefusedLogins } from './auth/refused-logins.js';
 import type { Sessions } from './auth/sessions.js';
 import type { Tokens } from './auth/tokens.js';
 import type { ClusterLink } from './cluster/cluster-link.js';
@@ -17,6 +18,7 @@ export interface ManagerContext {
   readonly world: World;
   readonly tokens: Tokens;
   readonly sessions: Sessions;
+  readonly refusedLogins: RefusedLogins;
   readonly link: ClusterLink;
   /** A second admin connection, so that large values do not delay the polls of `link`. */
   readonly inspector: ClusterLink;

@@ -2,6 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
 import type { WireApplication } from '@memdb/protocol';
 import { createAnswer } from './api/app.js';
+import { RefusedLogins } from './auth/refused-logins.js';
 import { Sessions } from './auth/sessions.js';
 import { Tokens, tokenSourcesOf } from './auth/tokens.js';
 import { newestApplications } from './cluster/applications.js';
@@ -99,6 +100,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
     ...{ options, world, tokens, sessions, link, inspector, data, keyLinks, watcher, readiness, events },
     stopping: stop.signal,
     audit: new AuditLog(options.telemetry, events),
+    refusedLogins: new RefusedLogins(() => world.monotonicMs()),
     idempotent: new IdempotentAnswers(() => world.monotonicMs()),
     keyedAdds: new KeyedAdds(() => fullLink({ data, link }).open, world),
   };

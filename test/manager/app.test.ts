@@ -77,7 +77,7 @@ test('leave, remove, replace, pause, resume and abort are forwarded to the clust
     const body = (await response.json()) as { asked?: string };
     t.deepEqual(asked.pop(), change, path);
     if (method !== 'GET') t.is(body.asked, (change as { kind: string }).kind);
-    else t.deepEqual(body as object, { moves: 3, bytes: 1024 });
+    else t.deepEqual(body as object, { moves: 3, bytes: 1024, awaitedNodes: [] });
   }
   t.deepEqual(
     app.audit.map(({ action, node, outcome }) => [action, node, outcome]),

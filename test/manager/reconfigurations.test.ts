@@ -30,7 +30,7 @@ function managerOf(topology: WireTopology, asked: object[] = [], used = 700): Ma
     admin: {
       topology: async () => ofClients,
       change: async (one: object) => asked.push(one),
-      preview: async () => ({}),
+      preview: async () => ({ nodes: [] }),
     },
   });
   const { options, watcher } = app.context;

@@ -2,16 +2,19 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { MemDbError, parseSecret, unwrapText } from '@memdb/protocol';
 import type { SharedKey } from '../options.js';
 
-/**
- * Finds the id of the access key typed as `SECRET`, `ID:SECRET` or `memdb://ID:SECRET@host`; undefined if none
- * matches. All keys are always compared in full, so that timing reveals nothing.
- */
-export function matchKey(typed: string, keys: readonly SharedKey[]): string | undefined {
-  const text = unwrapText(typed).replace(/^memdb:\/\//i, '');
-  const [credentials = ''] = text.split('@', 1);
+/** The parts of an access key that was typed as `SECRET`, `ID:SECRET`, or any line that has its `memdb://` URL. */
+export function credentialsOf(typed: string): { readonly id: string | undefined; readonly secret: string } {
+  const [credentials = ''] = unwrapText(typed)
+    .replace(/^.*?memdb:\/\//is, '')
+    .split('@', 1);
   const colon = credentials.indexOf(':');
-  const id = colon < 0 ? undefined : credentials.slice(0, colon);
-  const secret = digest(secretOf(credentials.slice(colon + 1)));
+  return { id: colon < 0 ? undefined : credentials.slice(0, colon), secret: credentials.slice(colon + 1) };
+}
+
+/** Finds the id of the typed access key; undefined if none matches. All keys are always compared in full, so that timing reveals nothing. */
+export function matchKey(typed: string, keys: readonly SharedKey[]): string | undefined {
+  const { id, secret: text } = credentialsOf(typed);
+  const secret = digest(secretOf(text));
   let found: string | undefined;
   for (const key of keys) {
     const isSame = timingSafeEqual(digest(key.secret), secret);

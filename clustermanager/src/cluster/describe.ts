@@ -18,6 +18,7 @@ import type { NodeStatus } from './node-report.js';
 import type { NodeView } from './node-view.js';
 import { Owners } from './owners.js';
 import { reconfigurationText } from './reconfiguration-text.js';
+import { describeUnderWay, whyBlocked } from './under-way.js';
 import type { Watcher } from './watcher.js';
 
 type Cluster = z.infer<typeof clusterSchema>;
@@ -82,6 +83,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
       ofDamage: sum((node) => counterTotal(node, 'scrub_repaired_total')),
     },
     pending: describePending(watcher),
+    underWay: describeUnderWay(watcher),
     atMs: nowMs,
   };
 }
@@ -100,6 +102,7 @@ function describePending({ topology, nodes }: Watcher): Cluster['pending'] {
   return {
     begunInEpoch: begun,
     isPaused,
+    reason: whyBlocked(nodes),
     changes: pendingChangesOf(topology).map(reconfigurationText),
     partitionsMoving: partitionsMoving(topology),
     copies: sum('partitions'),

@@ -79,6 +79,7 @@ export const statusSchema = z.looseObject({
   limits: z.array(limitSchema).optional(),
   transfer: z.looseObject({ partitions: z.number(), filled: z.number(), bytesTaken: z.number() }).optional(),
   waiting: z.custom<readonly WireRequest[]>().optional(),
+  changesBlockedBy: z.string().optional(),
   lastLsn: z.number(),
   durableLsn: z.number(),
   connections: z.number(),

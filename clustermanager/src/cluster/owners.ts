@@ -1,4 +1,10 @@
-import { keyIdOfApplication, keyPrefixOf, ownerOfDatabase, type WireApplication } from '@memdb/protocol';
+import {
+  isKeyOfApplication,
+  keyIdOfApplication,
+  keyPrefixOf,
+  ownerOfDatabase,
+  type WireApplication,
+} from '@memdb/protocol';
 import { newestApplications } from './applications.js';
 import type { NodeView } from './node-view.js';
 
@@ -39,5 +45,10 @@ export class Owners {
 
   applicationOf(clientKey: string): string | undefined {
     return this.#byClientKey.get(clientKey);
+  }
+
+  /** Also knows the access keys that have ended, with which programs may still try to log in. */
+  presentOrFormerApplicationOf(clientKey: string): string | undefined {
+    return this.#all.find(({ name }) => isKeyOfApplication(clientKey, name))?.name;
   }
 }

@@ -81,6 +81,7 @@ export const lockListSchema = z
     locks: z.array(
       z.object({
         ...nameShape,
+        kind: z.enum(['lock', 'election', 'period']),
         holder: ticketSchema,
         waiters: z.array(ticketSchema).describe('the first twenty'),
         waiting: z.number().int(),

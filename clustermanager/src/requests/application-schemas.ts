@@ -63,7 +63,12 @@ export const applicationAccessSchema = z
 export const applicationsSchema = z
   .object({
     applications: z.array(
-      z.object({ ...summary, firstDatabase: z.number().int().describe('what the other routes call its database 0') }),
+      z.object({
+        ...summary,
+        firstDatabase: z.number().int().describe('what the other routes call its database 0'),
+        earlierKeyId: z.string().optional().describe('during a rotation: the id of the earlier secret'),
+        reason: z.string().optional().describe('during a removal: why that has not ended'),
+      }),
     ),
     warnings,
   })

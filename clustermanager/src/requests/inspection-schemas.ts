@@ -17,6 +17,10 @@ export const reportQuery = strictObjectSchema({ application: applicationOption.d
 
 const sampledKeyShape = {
   ...namedKeyShape,
+  inner: z
+    .object({ key: namedKeyShape.key, keyBase64: namedKeyShape.keyBase64 })
+    .optional()
+    .describe('key is a space, and this key in it is meant'),
   keyCut: z.boolean().optional().describe('only its first 256 bytes are known'),
   counter: z.boolean().optional().describe('it is the name of a counter'),
 };

@@ -47,6 +47,7 @@ export const keyFactsSchema = z.object({
   bytes: z.number().describe('the length of a string, the MEMORY USAGE of a collection, or the size of a space'),
   elements: z.number().optional().describe('of a collection, or the keys of a space'),
   expiresAt: z.iso.datetime().nullable(),
+  isLock: isLockSchema,
 });
 
 export const keyContentSchema = z
@@ -54,7 +55,6 @@ export const keyContentSchema = z
     ...valueSchema.shape,
     ...keyFactsSchema.shape,
     type: z.string().describe('none if the key is absent'),
-    isLock: isLockSchema,
   })
   .openapi('KeyContent');
 
@@ -69,7 +69,8 @@ export const prefixStepSchema = z.object({
   keys: z.number().int().describe('in this step, with each space as one'),
   spaces: z.number().int().describe('how many of those are spaces'),
   keysInSpaces: z.number().int().describe('the keys inside those spaces'),
-  hasLocks: z.literal(true).optional().describe('in the first step of a count: a held lock has the prefix'),
+  locks: z.number().int().describe('the held locks, which stay, and are not among the keys'),
+  hasLocks: z.literal(true).optional().describe('in a count: locks is not 0'),
   cursor: nextCursor,
 });
 

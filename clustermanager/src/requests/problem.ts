@@ -92,6 +92,12 @@ export function throwTruncatedBody(): never {
   throw badRequest('The connection ended before the body was there.');
 }
 
+/** Throws the error of one step of several. Whatever became of that step, the earlier ones may have taken effect. */
+export function throwAsUnknown(error: unknown): never {
+  if (!(error instanceof MemDbError) || error.outcome === 'unknown') throw error;
+  throw new MemDbError(error.code, error.message, { outcome: 'unknown', retryable: error.retryable, cause: error });
+}
+
 /** The problem document and headers for an error. It reports an unexpected one. */
 export function problemOf(error: unknown): { readonly problem: Problem; readonly headers: Record<string, string> } {
   if (error instanceof ApiError) {

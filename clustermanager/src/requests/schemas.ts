@@ -39,6 +39,7 @@ export const pendingSchema = z
   .object({
     begunInEpoch: z.number().int(),
     isPaused: z.boolean(),
+    reason: z.string().optional().describe('why it cannot go on'),
     changes: z.array(z.string()).describe('in words'),
     partitionsMoving: z.number().int().describe('partitions that get another replica'),
     copies: z.number().int().describe('replicas that these partitions have in the end; 0: no node has reported it yet'),
@@ -46,6 +47,14 @@ export const pendingSchema = z
     bytesTaken: z.number().describe('by the new replicas so far'),
   })
   .openapi('PendingChange');
+
+export const underWaySchema = z
+  .object({
+    text: z.string(),
+    reason: z.string().describe('why it has not ended'),
+    canAbort: z.boolean().describe('POST /topology/abort drops it, with all others of which this is true'),
+  })
+  .openapi('UnderWay');
 
 export const limitSchema = z
   .object({
@@ -125,6 +134,7 @@ export const clusterSchema = z
       .optional()
       .describe('when the last backup was completed; absent if no node knows of one'),
     pending: pendingSchema.nullable(),
+    underWay: z.array(underWaySchema).describe('requests that wait, and other work that has not ended'),
     atMs: unixTimeSchema,
   })
   .openapi('Cluster');
@@ -241,6 +251,9 @@ export const previewSchema = z
   .object({
     epoch: z.number().int().describe('that it was computed from'),
     waits: z.boolean().describe('another change is pending, and this one begins when that is over'),
+    awaitedNodes: z
+      .array(z.number().int())
+      .describe('they would hold data and do not answer, so the change would wait for them'),
     copies: z.number().int().describe('replicas of partitions that would move'),
     bytes: z.number().describe('of those, about'),
     nodes: z.array(
@@ -410,7 +423,7 @@ export const casResultSchema = z
   .openapi('Comparison');
 
 export const counterParameter = z.object({
-  name: z.string().min(1).max(16_384).describe('percent-encoded'),
+  name: z.string().min(1).max(16_384).describe('percent-encoded UTF-8, or as encoding says'),
 });
 
 export const amountSchema = strictObjectSchema({
@@ -426,7 +439,7 @@ export const amountSchema = strictObjectSchema({
     ),
 });
 
-export const counterAddQuery = strictObjectSchema({ application: storeOptions.application });
+export const counterAddQuery = strictObjectSchema({ ...keyQuery.shape, application: storeOptions.application });
 
 export const counterQuery = strictObjectSchema({
   ...counterAddQuery.shape,

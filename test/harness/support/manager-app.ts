@@ -2,6 +2,7 @@ import './unexpected-errors.js';
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
+import { RefusedLogins } from '@memdb/clustermanager/parts/auth/refused-logins.js';
 import { Sessions } from '@memdb/clustermanager/parts/auth/sessions.js';
 import { Tokens, tokenSourcesOf } from '@memdb/clustermanager/parts/auth/tokens.js';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
@@ -126,6 +127,7 @@ export function managerApp(
     stopping: stop.signal,
     sessions: new Sessions({ tokens, db: async () => records, world: world as World, onEnded: () => {} }),
     audit: new AuditLog(options.telemetry, events),
+    refusedLogins: new RefusedLogins(() => clock.nowMs),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
     keyedAdds: new KeyedAdds(() => records, world as World),
   } as unknown as ManagerContext;

@@ -87,8 +87,19 @@ export function registerApplicationData(api: Api, context: ManagerContext): void
   });
   register('locks', ['listApplicationLocks', 'listLocks'], async (place): Promise<LockList> => {
     const report = await clusterLocks(context.link.open, place.name, REPORT_TIMEOUT);
-    return { ...report, locks: report.locks.map(({ name, ...line }) => ({ ...showName(place, name), ...line })) };
+    const locks = report.locks.map(({ name, ...line }) => ({
+      ...showName(place, name),
+      kind: kindOfLock(name, line.holder.value),
+      ...line,
+    }));
+    return { ...report, locks };
   });
+}
+
+/** `value` is what its holder publishes. The claim of a period has the time at which that began. */
+function kindOfLock(name: Uint8Array, value: string | undefined): LockList['locks'][number]['kind'] {
+  if (value === undefined) return 'lock';
+  return byteText(name).endsWith(':period') && /^\d+$/.test(value) ? 'period' : 'election';
 }
 
 async function readLevel(

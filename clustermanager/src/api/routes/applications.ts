@@ -1,6 +1,8 @@
-import { applicationLimitWarnings, summarizeApplication } from '@memdb/protocol';
+import { applicationLimitWarnings, keyIdOfApplication, Removal, summarizeApplication } from '@memdb/protocol';
 import type { Context } from 'hono';
 import { newestApplications } from '../../cluster/applications.js';
+import { isUnresponsive } from '../../cluster/kill-node.js';
+import { whyStillRemoving } from '../../cluster/under-way.js';
 import type { ManagerContext } from '../../context.js';
 import type { ApplicationActions } from '../../options.js';
 import {
@@ -12,7 +14,7 @@ import {
   newApplicationBody,
 } from '../../requests/application-schemas.js';
 import { senderOf } from '../../requests/idempotency.js';
-import { ApiError, badRequest } from '../../requests/problem.js';
+import { ApiError, badRequest, throwAsUnknown } from '../../requests/problem.js';
 import { idempotencyHeader } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api, ApiEnvironment } from '../environment.js';
@@ -76,7 +78,11 @@ export function registerApplications(api: Api, context: ManagerContext): void {
     const act = async (): Promise<object> => {
       if (options.applications === undefined)
         throw new ApiError(409, 'not-supported', 'This manager does not change applications.');
-      const result = await work(options.applications.actionsOf(link.open)).catch(throwAsProblem);
+      if (watcher.nodes.every(isUnresponsive)) throw new ApiError(503, 'unavailable', 'No node answers.');
+      const result = await work(options.applications.actionsOf(link.open))
+        // A change also reads, before and after it is decided.
+        .catch(verb === 'show' ? undefined : throwAsUnknown)
+        .catch(throwAsProblem);
       // A poll that was under way may be older than the change.
       await watcher.poll();
       await watcher.poll();
@@ -89,7 +95,12 @@ export function registerApplications(api: Api, context: ManagerContext): void {
       throw new ApiError(503, 'unavailable', `No node has answered yet: ${link.lastError}`);
     const report = newestApplications(watcher.nodes);
     const applications =
-      report?.all.map((one) => ({ ...summarizeApplication(one, report), firstDatabase: one.first })) ?? [];
+      report?.all.map((one) => ({
+        ...summarizeApplication(one, report),
+        firstDatabase: one.first,
+        ...(one.salts.length > 1 && { earlierKeyId: keyIdOfApplication(one.name, one.salts[0] as string) }),
+        ...(one.removal !== Removal.none && { reason: whyStillRemoving(one, watcher.nodes) }),
+      })) ?? [];
     const own = request.get('principal').application;
     if (own !== undefined)
       return request.json({ applications: applications.filter(({ name }) => name === own), warnings: [] }, 200);

@@ -114,12 +114,13 @@ export function registerInspection(api: Api, context: ManagerContext): void {
         : {
             name: requireApplication(context, application).name,
             hasKey: (key: ShownKey) => owners.storeOf(key).application === application,
-            hasClientKey: (clientKey: string) => owners.applicationOf(clientKey) === application,
+            hasClientKey: (clientKey: string) => owners.presentOrFormerApplicationOf(clientKey) === application,
           };
     const report = await clusterActivity(link.open, REPORT_TIMEOUT, scope);
-    const clients = report.clients.map((one) => ({
+    const rowOf = (keyId: string) => (scope === undefined ? keyId : scope.hasClientKey(keyId) ? scope.name : undefined);
+    const clients = context.refusedLogins.addTo(report.clients, rowOf).map((one) => ({
       ...one,
-      application: application ?? owners.applicationOf(one.clientKey),
+      application: application ?? owners.presentOrFormerApplicationOf(one.clientKey),
     }));
     return request.json(asJson({ ...report, keys: owners.withStores(report.keys), clients }), 200);
   });

@@ -2,11 +2,11 @@ import type { z } from '@hono/zod-openapi';
 import type { Client, Keyspace } from '@memdb/client';
 import {
   checkDeletedParts,
-  clusterLocks,
   deleteKeys,
   describeKeys,
   type EditedElement,
   editElement,
+  type KeyPage,
   type KeyRange,
   readElements,
   readKeyPage,
@@ -14,7 +14,7 @@ import {
 } from '@memdb/client/tools';
 import { byteText } from '@memdb/protocol';
 import { Owners } from '../../cluster/owners.js';
-import { markLock, type ShownValue, showValue } from '../../cluster/shown-value.js';
+import { type ShownValue, showValue } from '../../cluster/shown-value.js';
 import { dataLink, type ManagerContext } from '../../context.js';
 import { KEY_LISTING_TIME_MS_MAX, VALUE_BYTES_MAX } from '../../limits.js';
 import {
@@ -32,13 +32,12 @@ import {
   prefixStepSchema,
   spaceQuery,
 } from '../../requests/key-browser-schemas.js';
-import { ApiError } from '../../requests/problem.js';
+import { ApiError, throwAsUnknown } from '../../requests/problem.js';
 import { idempotencyHeader, keyParameter } from '../../requests/schemas.js';
 import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { type AskedPlace, auditPlace, placeOf, prefixOf, showName } from '../key-place.js';
 import { asJson, jsonBody, noBody, responses, route } from '../route-parts.js';
-import { REPORT_TIMEOUT } from './inspection.js';
 import { valueBytes } from './keys.js';
 
 const KEYS_PER_PAGE = 100;
@@ -59,7 +58,8 @@ const countPrefixRoute = route({
   method: 'get',
   path: '/prefixes/{prefix}',
   operationId: 'countPrefix',
-  summary: 'Counts the keys with a prefix for about a second; repeat it with the cursor, and add up the counts',
+  summary:
+    'Counts the keys that a deletion by prefix would delete, for about a second; repeat it with the cursor, and add up the counts',
   request: { params: prefixParameter, query: pagedKeyQuery },
   responses: responses(prefixStepSchema, 'how many keys this step has counted'),
 });
@@ -129,7 +129,7 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     const range = { ...place, prefix: place.name };
     const found: Uint8Array[] = [];
     const step = { cursor: query.cursor, timeMs: KEY_LISTING_TIME_MS_MAX, keysMax: KEYS_PER_PAGE };
-    const { cursor } = await walkKeys(context, range, step, (names) => {
+    const { cursor } = await walkKeys(context, range, step, ({ names }) => {
       found.push(...names);
       return names.length;
     });
@@ -144,9 +144,7 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
     if (facts.type !== 'string') return request.json(facts, 200);
     const value = await keysOf(context, place).getBytes(place.name);
     return request.json(
-      value === undefined
-        ? absent
-        : { ...facts, ...showValue(value, value.length, VALUE_BYTES_MAX), ...markLock(value) },
+      value === undefined ? absent : { ...facts, ...showValue(value, value.length, VALUE_BYTES_MAX) },
       200,
     );
   });
@@ -158,24 +156,26 @@ export function registerKeyBrowser(api: Api, context: ManagerContext): void {
       context,
       { database, space, prefix },
       step,
-      guarded(prefix, (names) => names.length),
+      guarded(prefix, ({ names, locks = 0 }) => names.length - locks),
     );
-    if (database !== 0 || space !== undefined || query.cursor !== undefined) return request.json(counted, 200);
-    const { locks } = await clusterLocks(context.link.open, prefix, REPORT_TIMEOUT);
-    return request.json({ ...counted, ...(locks.length > 0 && { hasLocks: true as const }) }, 200);
+    return request.json({ ...counted, ...(counted.locks > 0 && { hasLocks: true as const }) }, 200);
   });
   api.openapi(deletePrefixRoute, async (request) => {
     const query = request.req.valid('query');
     const place = placeOf(context, { key: request.req.valid('param').prefix }, query);
     const prefix = place.name;
     const step = { cursor: query.cursor, timeMs: DELETION_STEP_MS, sizesSpaces: true };
+    let hasBegun = false;
     const act = (): Promise<object> =>
       walkKeys(
         context,
         { ...place, prefix },
         step,
-        guarded(prefix, (names) => deleteKeys(dataLink(context).open, place, names)),
-      );
+        guarded(prefix, ({ names }) => {
+          hasBegun = true;
+          return deleteKeys(dataLink(context).open, place, names);
+        }),
+      ).catch((error: unknown) => (hasBegun ? throwAsUnknown(error) : Promise.reject(error)));
     return (await runAction(request, context, { name: 'delete prefix', fields: auditPlace(place), act })) as never;
   });
   api.openapi(listElementsRoute, async (request) => {
@@ -251,34 +251,36 @@ interface Step {
   readonly sizesSpaces?: boolean;
 }
 
-/** Visits pages of keys until they end, or the step has used up its time or has enough keys. */
+/** Visits pages of keys until they end, or the step has used up its time or has enough keys. The names that `visit` does not count are locks. */
 async function walkKeys(
   context: ManagerContext,
   range: KeyRange,
   { cursor: start, timeMs, keysMax = Number.POSITIVE_INFINITY, sizesSpaces = false }: Step,
-  visit?: (names: readonly Uint8Array[]) => Promise<number> | number,
+  visit: (page: KeyPage) => Promise<number> | number,
 ): Promise<z.infer<typeof prefixStepSchema>> {
   const endMs = context.world.monotonicMs() + timeMs;
   let cursor = start;
-  let [keys, spaces, keysInSpaces] = [0, 0, 0];
+  let [keys, spaces, keysInSpaces, locks] = [0, 0, 0, 0];
   do {
     const page = await readKeyPage(dataLink(context).open, range, cursor, { limit: keysMax - keys, sizesSpaces });
-    keys += (await visit?.(page.names)) ?? page.names.length;
+    const counted = await visit(page);
+    keys += counted;
+    locks += page.names.length - counted;
     for (const size of page.spaceSizes ?? []) {
       spaces++;
       keysInSpaces += size;
     }
     cursor = page.cursor;
   } while (cursor !== undefined && keys < keysMax && context.world.monotonicMs() < endMs);
-  return { keys, spaces, keysInSpaces, cursor: cursor ?? null };
+  return { keys, spaces, keysInSpaces, locks, cursor: cursor ?? null };
 }
 
 /** A visit to the keys of a prefix that is to be deleted. It throws MemDbError if the prefix ends inside a part of a key. */
-function guarded<Result>(prefix: Uint8Array, visit: (names: readonly Uint8Array[]) => Result): typeof visit {
+function guarded<Result>(prefix: Uint8Array, visit: (page: KeyPage) => Result): typeof visit {
   const checkKey = checkDeletedParts({ prefix: byteText(prefix), ends: [] });
-  return (names) => {
-    for (const name of names) checkKey?.(byteText(name));
-    return visit(names);
+  return (page) => {
+    for (const name of page.names) checkKey?.(byteText(name));
+    return visit(page);
   };
 }
 

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { matchKey } from '../../auth/match-key.js';
+import { credentialsOf, matchKey } from '../../auth/match-key.js';
 import { RateLimit } from '../../auth/rate-limit.js';
 import type { LoginRole } from '../../auth/tokens.js';
 import type { ManagerContext } from '../../context.js';
@@ -41,7 +41,10 @@ const ROLES_OF_FIELDS: Readonly<Record<Field, readonly LoginRole[]>> = {
  * Registers the login route. Failed logins are rate-limited per address and globally. The global limit refills fast, so
  * that an attacker delays other users only briefly.
  */
-export function registerLogin(api: Api, { options, world, tokens, audit, watcher }: ManagerContext): void {
+export function registerLogin(
+  api: Api,
+  { options, world, tokens, audit, watcher, refusedLogins }: ManagerContext,
+): void {
   const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };
   const perAddress = new RateLimit(limits);
@@ -86,6 +89,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit, watcher
     if (key === undefined) {
       failures.value++;
       audit.noteWrongKey(address);
+      refusedLogins.note(credentialsOf(typed).id ?? '');
       throw new ApiError(401, 'wrong-key', whyWrong(field, typed));
     }
     const { id: name, role } = key;
@@ -99,7 +103,7 @@ export function registerLogin(api: Api, { options, world, tokens, audit, watcher
 
 function whyWrong(field: Field, typed: string): string {
   // A Redis password opens only the Redis store, and a session would open more.
-  if (/^\W*rediss?:/i.test(typed))
+  if (/rediss?:\/\//i.test(typed) && !/memdb:\/\//i.test(typed))
     return 'A URL for Redis clients does not log in. Use the one that begins with memdb://.';
   if (field === 'adminKey') return 'This is no admin key, viewer key or secret of an application of this cluster.';
   if (field === 'applicationKey')
