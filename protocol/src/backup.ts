@@ -103,6 +103,8 @@ export interface CountedKeys {
   /** Empty for the keys of database 0 that belong to no application. */
   readonly application: string;
   readonly keys: number;
+  /** The same, where a space is one key, unless it has only jobs or receipts. */
+  readonly names: number;
 }
 
 /** The reply to `backupCount`. */

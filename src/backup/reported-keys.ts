@@ -74,6 +74,8 @@ export function reportedKeys(
 export interface MainStoreCounts {
   /** Undefined unless a majority of the replicas of each partition has counted. */
   readonly mainStores: MainStoreKeys[] | undefined;
+  /** With them: the keys of database 0, where a space is one unless it has only jobs or receipts. */
+  readonly names?: number;
   /** Why they are undefined, unless it is only that the nodes are of release 0.9.0. */
   readonly failure?: string | undefined;
 }
@@ -83,13 +85,16 @@ export async function countMainStores(
   snapshots: readonly NodeSnapshot[],
   { owners }: TopologyDescription,
 ): Promise<MainStoreCounts> {
-  const byNode = new Map<number, Map<string, number>[]>();
+  const byNode = new Map<number, { readonly keys: Map<string, number>; names: number }[]>();
   let failure: string | undefined;
   const countAt = async (snapshot: NodeSnapshot): Promise<void> => {
-    const byPartition = owners.map(() => new Map<string, number>());
+    const byPartition = owners.map(() => ({ keys: new Map<string, number>(), names: 0 }));
     try {
-      for await (const { partition, application, keys } of snapshot.countKeys())
-        byPartition[partition].set(application, (byPartition[partition].get(application) ?? 0) + keys);
+      for await (const { partition, application, keys, names } of snapshot.countKeys()) {
+        const counts = byPartition[partition];
+        counts.keys.set(application, (counts.keys.get(application) ?? 0) + keys);
+        counts.names += names;
+      }
       byNode.set(snapshot.number, byPartition);
     } catch (error) {
       if (!(error instanceof MemDbError && error.code === 'bad-request'))
@@ -98,14 +103,25 @@ export async function countMainStores(
   };
   await Promise.all(snapshots.map(countAt));
   const totals = new Map<string, number>();
+  let names = 0;
   for (const [partition, replicas] of owners.entries()) {
     const counts = replicas.flatMap((node) => byNode.get(node)?.[partition] ?? []);
     // A single replica may be the one that has missed a deletion.
     if (2 * counts.length <= replicas.length) return { mainStores: undefined, failure };
-    for (const application of new Set(counts.flatMap((one) => [...one.keys()])))
-      totals.set(application, (totals.get(application) ?? 0) + median(counts.map((one) => one.get(application) ?? 0)));
+    for (const application of new Set(counts.flatMap((one) => [...one.keys.keys()])))
+      totals.set(
+        application,
+        (totals.get(application) ?? 0) + median(counts.map((one) => one.keys.get(application) ?? 0)),
+      );
+    names += median(counts.map((one) => one.names));
   }
-  return { mainStores: mainStoresOf(totals) };
+  return { mainStores: mainStoresOf(totals), names };
+}
+
+/** The keys of each database, with this number for database 0 if it is known. */
+export function withNames(keys: KeysByDatabase | undefined, names: number | undefined): KeysByDatabase | undefined {
+  if (keys === undefined || names === undefined) return keys;
+  return Object.fromEntries(Object.entries({ ...keys, 0: names }).filter(([, count]) => count > 0));
 }
 
 /** Ignores a replica that lags. Of two counts it takes the lower, since the other may have missed a flush. */

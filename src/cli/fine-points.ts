@@ -147,8 +147,9 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     An RDB file is read twice, and nothing of a damaged one is stored. In a pipe, damage is noticed only at the end,
     when keys have been stored. Some JSON lines are stored only when the input ends, and counters are slow to import.
 
-    A space that has keys or an expiry which the file lacks is refused, unless --merge-spaces, --replace-spaces or
-    --mirror says what becomes of those. --if-absent adds keys to an existing space only with --merge-spaces.
+    A space that has keys, jobs, receipts, indexes or an expiry which the file lacks is refused, unless --merge-spaces,
+    --replace-spaces or --mirror says what becomes of those. --if-absent adds to an existing space only with
+    --merge-spaces. Imported jobs are held, unless they have failed.
 
     --if-absent never replaces a value, and is slower for that. With --database, all keys must come
     from one database. With --app, --atomic has no effect.`,
@@ -190,7 +191,9 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     A value that the cluster refuses is named, and stops no other. The restore of a salvage exits with 1 if some
     partition had no copy left, or only damaged ones. With --json, "shortfalls" has each reason for the exit code 1,
     and "missing", "differing" and "countersDiffering" have the numbers. All numbers of keys include those inside
-    spaces. "removed" counts the newer keys of spaces that --overwrite has removed.
+    spaces. "removed" counts the newer keys of spaces that --overwrite has removed. If there are any, "jobs" are those
+    of the backup, beside "jobsWritten", "jobsHeld", "jobsMissing", "jobsRemoved" and "jobsLeftOut". Receipts and
+    indexes have such members too.
 
     A restore keeps its restore point from being pruned, for up to a day. It warns if it cannot, because it may not
     write to the target.`,

@@ -1,4 +1,4 @@
-import { type KeyCountPage, Namespace, type ScanPlace } from '@memdb/protocol';
+import { type CountedKeys, type KeyCountPage, Namespace, type ScanPlace } from '@memdb/protocol';
 import { decodeRoot } from '../collections/collection.js';
 import { AbsentPageError, PageReader } from '../collections/page-reader.js';
 import { Space } from '../collections/spaces/space.js';
@@ -17,11 +17,14 @@ const PAGE_WORK = 2048;
 const [WINDOW_WORK, SPACE_WORK, FUEL_PER_WORK] = [4, 16, 200];
 const NO_BYTES = new Uint8Array(0);
 
+type Counts = Pick<CountedKeys, 'keys' | 'names'>;
+const [ONE_KEY, NOTHING]: Counts[] = [1, 0].map((keys) => ({ keys, names: keys }));
+
 /** Counts some of the keys of database 0 that this node holds, from a place of a scan on. `nowMs` is the wall clock. */
 export function readKeyCountPage(from: ScanPlace, prefix: Uint8Array, store: Store, nowMs: number): KeyCountPage {
   const { scanWindow: window, applications } = store;
   const [record, pages] = [new FoundRecord(), new PageReader(store.pages)];
-  const byPartition = new Map<number, Map<string, number>>();
+  const byPartition = new Map<number, Map<string, Counts>>();
   let { partition, position, after } = from;
   let work = 0;
   const isSpent = (): boolean => work + pages.work.spent / FUEL_PER_WORK >= PAGE_WORK;
@@ -36,7 +39,8 @@ export function readKeyCountPage(from: ScanPlace, prefix: Uint8Array, store: Sto
     if (isSpace) work += SPACE_WORK;
     const owner = applications.ownerOfRecord(view, offset)?.application.name ?? '';
     const counts = byPartition.getOrInsertComputed(partition, () => new Map());
-    counts.set(owner, (counts.get(owner) ?? 0) + (isSpace ? sizeOfSpace(record, pages, nowMs) : 1));
+    const [sum, one] = [counts.get(owner) ?? NOTHING, isSpace ? countsOfSpace(record, pages, nowMs) : ONE_KEY];
+    counts.set(owner, { keys: sum.keys + one.keys, names: sum.names + one.names });
   };
   while (partition < store.placement.partitions && !isSpent()) {
     window.collect(partition, position, after, prefix, Namespace.key);
@@ -50,20 +54,20 @@ export function readKeyCountPage(from: ScanPlace, prefix: Uint8Array, store: Sto
   const next = { partition, position, after: Buffer.from(after).toString('base64') };
   return {
     counts: [...byPartition].flatMap(([partition, counts]) =>
-      [...counts].map(([application, keys]) => ({ partition, application, keys })),
+      [...counts].map(([application, sum]) => ({ partition, application, ...sum })),
     ),
     next: partition < store.placement.partitions ? next : undefined,
   };
 }
 
-/** 0 while this replica lacks a page that the count needs. */
-function sizeOfSpace({ bytes, valueStart, valueLength }: FoundRecord, pages: PageReader, nowMs: number): number {
+/** Jobs come and go, so they count as nothing. A space has 0 keys while this replica lacks a page that the count needs. */
+function countsOfSpace({ bytes, valueStart, valueLength }: FoundRecord, pages: PageReader, nowMs: number): Counts {
   try {
     const space = new Space(pages, decodeRoot(latin1Of(bytes, valueStart, valueStart + valueLength)).collection);
     space.nowMs = nowMs;
-    return space.size;
+    return space.size === 0 && space.jobs !== undefined ? NOTHING : { keys: space.size, names: 1 };
   } catch (error) {
-    if (error instanceof AbsentPageError) return 0;
+    if (error instanceof AbsentPageError) return { keys: 0, names: 1 };
     throw error;
   }
 }

@@ -3,6 +3,7 @@ import { bytesOfElement, type CollectionPart, type PartType } from './collection
 import { PART_FIELD_NAMES, partFromFields } from './files/collection-json.js';
 import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber, placeOf } from './key-address.js';
 import { libraryName } from './libraries.js';
+import { bytesOfExtra, type Extra } from './space-extras.js';
 
 export interface StringEntry extends KeyAddress {
   readonly kind: 'key';
@@ -24,11 +25,13 @@ export interface SpaceHead extends KeyAddress {
   readonly isRelative?: true;
 }
 
-/** Some keys of a space; none only if the space has none. A space travels as consecutive parts, as a collection does. */
+/** Some keys and extras of a space; none only if the space has none. A space travels as consecutive parts, as a collection does. */
 export interface SpacePart extends SpaceHead {
   readonly kind: 'space';
   /** The parts of a collection follow each other, also from one part of the space into the next. Each has its expiry. */
   readonly entries: readonly KeyEntry[];
+  /** The jobs of one key come in their order. Only the last part has indexes. */
+  readonly extras: readonly Extra[];
   /** Counted from 1. */
   readonly number: number;
   readonly hasMore: boolean;
@@ -87,10 +90,14 @@ export function describeLibrary(code: string): string {
   return `library ${JSON.stringify(libraryName(code))}`;
 }
 
-/** The bytes of its key, and of its value, elements or keys. */
+/** The bytes of its key, and of its value, elements, or keys and extras. */
 export function bytesOfEntry(entry: StoreEntry): number {
   if (entry.kind === 'key') return entry.key.length + entry.value.length;
-  if (entry.kind === 'space') return entry.entries.reduce((sum, inner) => sum + bytesOfEntry(inner), entry.key.length);
+  if (entry.kind === 'space')
+    return [...entry.entries.map(bytesOfEntry), ...entry.extras.map(bytesOfExtra)].reduce(
+      (sum, bytes) => sum + bytes,
+      entry.key.length,
+    );
   return entry.elements.reduce((sum, element) => sum + bytesOfElement(element), entry.key.length);
 }
 

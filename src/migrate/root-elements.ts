@@ -12,7 +12,8 @@ import { streamStateOf } from '../redis/commands/streams/groups/stream-state.js'
 import { type CollectionHead, type CollectionPart, isPartType, partsOf } from './collection-part.js';
 import type { KeyEntry, SpacePart } from './entry.js';
 import type { KeyAddress } from './key-address.js';
-import { partsOfSpace } from './space-part.js';
+import { indexesOf, jobsAndReceiptsOf } from './root-extras.js';
+import { isEmptyPart, partsOfSpace } from './space-part.js';
 
 /** Whether `source` has every page that a root reaches. */
 export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
@@ -64,7 +65,7 @@ export function ownExpiryOf(root: Uint8Array, recordMs: number | undefined): num
   return (timesOfRoot(viewOf(root), 0)?.keyMs ?? recordMs) || undefined;
 }
 
-/** Whether a key in the space of a root expires by then. */
+/** Whether a key or a receipt in the space of a root expires by then. */
 export function hasDueKeys(root: Uint8Array, nowMs: number): boolean {
   const times = timesOfRoot(viewOf(root), 0);
   return times !== undefined && times.firstMs <= nowMs;
@@ -77,26 +78,36 @@ export interface RootRecord {
   readonly expiresAtMs: number | undefined;
 }
 
-/** The parts of a space, without the keys that have expired. Only with `keepsEmpty` has a space without keys a part, for its expiry. */
+export interface SpaceReading {
+  readonly nowMs: number;
+  /** Whether a space that has only an expiry gets a part. */
+  readonly keepsEmpty: boolean;
+  /** Leaves out jobs and receipts. */
+  readonly skipsJobs?: boolean;
+}
+
+/** The parts of a space, without the keys that have expired. */
 export function partsOfSpaceRoot(
   { key, value, expiresAtMs }: RootRecord,
   pages: PageSource,
-  nowMs: number,
-  keepsEmpty = false,
+  { nowMs, keepsEmpty, skipsJobs }: SpaceReading,
 ): Iterable<SpacePart> {
   const head = { key: key.slice(), expiresAtMs: ownExpiryOf(value, expiresAtMs) };
-  return partsOfSpace(head, keysOfSpace(value.slice(), pages, nowMs)).filter(
-    ({ entries }) => keepsEmpty || entries.length > 0,
+  const root = value.slice();
+  const open = (): Space => Object.assign(openRoot(root, pages) as Space, { nowMs });
+  const space = open();
+  const jobs = skipsJobs || space.jobs === undefined ? [] : jobsAndReceiptsOf(open, nowMs);
+  return partsOfSpace(head, keysOfSpace(space, open), jobs, indexesOf(space)).filter(
+    (part) => keepsEmpty || !isEmptyPart(part),
   );
 }
 
 /** An open space keeps what it has read, so it is opened anew after so many keys. */
 const KEYS_PER_OPENING = 1000;
 
-function* keysOfSpace(root: Uint8Array, pages: PageSource, nowMs: number): Generator<KeyEntry, void> {
-  const openSpace = (): Space => Object.assign(openRoot(root, pages) as Space, { nowMs });
+function* keysOfSpace(opened: Space, openSpace: () => Space): Generator<KeyEntry, void> {
   const names: string[] = [];
-  let space = openSpace();
+  let space = opened;
   space.eachName('', (name) => names.push(name));
   for (const [at, name] of names.entries()) {
     if (at > 0 && at % KEYS_PER_OPENING === 0) space = openSpace();

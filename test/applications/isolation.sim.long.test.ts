@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import { clusterActivity, clusterSlowRequests } from '@memdb/client/tools';
-import { byteText, Opcode, parseUrl, textBytes } from '@memdb/protocol';
+import { byteText, encodeJobsPoll, encodeQueuesRequest, Opcode, parseUrl, textBytes } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { COMMAND_NAMES, commandsFor } from '../../src/cli/command-table.js';
 import { OPERATIONS } from '../../src/model/operation-table.js';
@@ -8,13 +8,15 @@ import type { Transport } from '../../src/ports/transport.js';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { BackupStage } from '../backup/backup-stage.js';
-import { fileWith } from '../cli/sim-application.js';
+import { application, fileWith } from '../cli/sim-application.js';
+import { staged } from '../client/support/staged.js';
 import { BareClient } from '../harness/simulator/actors/bare-client.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { runCommand } from '../harness/simulator/actors/command-line.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
 import { written } from '../harness/support/protocol-frames.js';
+import { commit, RawSpace, type Words } from '../harness/support/raw-space.js';
 import { writeFrame } from '../harness/support/wire.js';
 import * as REDIS from '../redis/support/rights-table.js';
 import { NO_BYTES, ROWS, storedKey } from '../server/client-operations.js';
@@ -99,6 +101,10 @@ async function fill(db: Client, name: string): Promise<void> {
   }
   for (const counter of ['count', `${name}-counter`]) await db.counter(counter).add(7n);
   await db.space(`${name}-space`).set('k', `of ${name}`);
+  const space = new RawSpace(db, `${name}:${name}-space`, `${name}:${name}-queue`);
+  await space.run('memdb.define', `["k",0,"${name}-field"]`);
+  for (const _ of [1, 2]) await space.enqueue(`of ${name}`);
+  await space.failNext(`of ${name}`);
   await (await db.lock(`${name}-lock`)).release();
   await db.relayMessage({ channel: textBytes(`${name}-news`), payload: textBytes(`of ${name}`), isSharded: false });
 }
@@ -162,7 +168,11 @@ function ask(connection: RedisConnection, line: string): Promise<string | undefi
 }
 
 test("no opcode shows an application its neighbour, and no report names the neighbour's bytes as its own", (t) =>
-  besideNeighbour(t, async ({ ports, access, admin, db }) => {
+  besideNeighbour(t, async ({ ports, access, admin, db, received }) => {
+    // Only an operator can give a neighbour's space a job of this queue.
+    const planted = new RawSpace(admin, 'foreign:foreign-space', 'shop:shop-queue');
+    await planted.enqueueMany(2);
+    await planted.failNext('of foreign');
     const { keyId: id, secret } = parseUrl(access.clientUrl);
     const client = new BareClient(ports, { host: 'n1', port: SIM_PORT }, { id, secret });
     const watches = [db, db.atomic(0), db.space('tenant')].map((store) => store.watch({ collections: true }));
@@ -177,6 +187,13 @@ test("no opcode shows an application its neighbour, and no report names the neig
     // The neighbour has the databases from 32 on.
     const names = [...['shop:k', 'shop:', 'shop:tenant', '', 'f'].map(textBytes), storedKey(32, ''), storedKey(34, '')];
     for (const [operation, , bodyOf] of ROWS) for (const name of names) await send(Opcode[operation], bodyOf(name));
+    const [queue, poll] = ['shop:shop-queue', { prefix: '', worker: 1, most: 9, waitMs: 1500, returned: [] }];
+    const before = received().length;
+    await send(Opcode.jobOffers, encodeJobsPoll({ queue, ...poll }));
+    t.regex(received().slice(before), /shop:shop-space/);
+    await send(Opcode.jobQueues, encodeQueuesRequest({ prefix: '', queue: '', after: '' }));
+    t.regex(received().slice(before), /"queues":\[{"queue":"shop:shop-queue"/);
+    await send(Opcode.jobQueues, encodeQueuesRequest({ prefix: '', queue: 'foreign:foreign-queue', after: '' }));
     for (const { opcode, requiredRole } of OPERATIONS)
       if (requiredRole === 'admin' || requiredRole === 'node') await send(opcode, NO_BYTES);
     await Promise.all(watches.map((watch) => watch.return()));
@@ -203,6 +220,41 @@ test("no opcode shows an application its neighbour, and no report names the neig
       [[34], undefined, ['accountedBytes']],
     );
   }));
+
+staged("no command gives a neighbour's queue a job", {}, async (t, stage) => {
+  const [{ db }, other] = [await application(stage, 'shop'), await application(stage, 'other')];
+  const space = new RawSpace(db, 'shop:t', 'other:q');
+  const enqueue = space.enqueuing('data');
+  const load = ['memdb.load', space.queue, 'held', 'i'.repeat(16), '', 0, 1, 1, 'data', ''];
+  for (const write of [enqueue, load]) {
+    const [name, ...args] = write;
+    for (const words of [write, [`${name}`.toUpperCase(), ...args], commit(write), commit(['set', 'k', 'v'], write)])
+      await t.throwsAsync(space.run(...words), { code: 'not-permitted' });
+    const script = ['eval', 'return redis.call(unpack(ARGV))', 0];
+    for (const words of [write, commit(write)]) t.regex(await space.run(...script, ...words), /^ERR/);
+  }
+  await t.throwsAsync(new RawSpace(db, 'other:t', 'shop:q').enqueue('data'), { code: 'not-permitted' });
+  t.deepEqual([await Array.fromAsync(db.keys()), await Array.fromAsync(other.db.keys())], [[], []]);
+});
+
+for (const [what, write] of Object.entries({
+  jobs: (space, at) => space.enqueuing(`${at}`.padEnd(10_000)),
+  receipts: (_, at) => ['memdb.keep', `${at}`.padEnd(16), 2e12, 'r'.repeat(10_000)],
+  // Each row is short, but has a long entry in each index.
+  'entries of indexes': (_, at) => ['set', `k${at}`, JSON.stringify({ a: 'a'.repeat(250) })],
+} satisfies Record<string, (space: RawSpace, at: number) => Words>))
+  staged(`${what} count against the limit of their application`, {}, async (t, stage) => {
+    const operator = new Applications(operatorOptions(stage.cluster, stage.ports, 10_000));
+    const [space, neighbour] = ['shop', 'other'].map((name) => new RawSpace(stage.db, `${name}:t`, `${name}:q`));
+    for (const name of ['shop', 'other']) await operator.create(name, { memory: '1MiB', databases: 1 });
+    for (let at = 0; at < 32; at++)
+      await space.run(...commit(['set', 'k', ''], ['memdb.define', `["k",0,"a","${at}"]`]));
+    const fillUp = async (): Promise<void> => {
+      for (let at = 0; at < 200; at++, await stage.pause(100)) await space.run(...write(space, at));
+    };
+    await t.throwsAsync(fillUp(), { code: 'memory-full', message: /at its limit/ });
+    t.is((await neighbour.enqueue('data')).length, 16);
+  });
 
 test('no Redis command shows an application its neighbour', (t) =>
   besideNeighbour(t, async ({ ports, access }) => {

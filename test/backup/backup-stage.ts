@@ -97,7 +97,7 @@ export class BackupStage {
   }
 
   /** Runs `memdb` with an admin key, or with the URL of an application. Every directory that it opens is `directory`. */
-  async memdb(
+  async beginMemdb(
     words: string | readonly string[],
     io: Partial<CliIo> = {},
     access?: WithUrls,
@@ -118,7 +118,12 @@ export class BackupStage {
       readFileIfExists: () => undefined,
       ...io,
     };
-    return this.settle(runCommand(ports, connect, [...(await commandsFor(all))], all, ownIo));
+    return runCommand(ports, connect, [...(await commandsFor(all))], all, ownIo);
+  }
+
+  async memdb(...words: Parameters<BackupStage['beginMemdb']>): ReturnType<BackupStage['beginMemdb']> {
+    await commandsFor(typeof words[0] === 'string' ? words[0].split(' ') : words[0]);
+    return this.settle(this.beginMemdb(...words));
   }
 
   settle<Result>(promise: Promise<Result>): Promise<Result> {

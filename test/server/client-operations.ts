@@ -65,6 +65,7 @@ export const commands = (...all: string[]): Uint8Array =>
     all.map((command) => command.split(' ').map(textBytes)),
     2,
   );
+const inSpace = (key: Uint8Array, command: string): Uint8Array => serial(key, { value: commands(command) });
 const PUT = encodeKeyChange({
   condition: { kind: 'none' },
   effect: { kind: 'put', value: VALUE },
@@ -109,7 +110,16 @@ export const ROWS: readonly Row[] = [
     'write key',
     (queue) => encodeJobsPoll({ queue: byteText(queue), prefix: '', worker: 1, most: 1, waitMs: 0, returned: [] }),
   ],
-  ['jobQueues', 'anything', () => encodeQueuesRequest({ prefix: '', queue: '', after: '' })],
+  ['jobQueues', 'anything', (prefix) => encodeQueuesRequest({ prefix: byteText(prefix), queue: '', after: '' })],
+  ['jobQueues', 'anything', (queue) => encodeQueuesRequest({ prefix: '', queue: byteText(queue), after: '' })],
+  ['spaceExecute', 'write key', (key) => inSpace(key, `memdb.enqueue ${byteText(key)} data px 0  append`)],
+  [
+    'spaceExecute',
+    'write key',
+    (key) => inSpace(key, `memdb.commit 7 memdb.enqueue ${byteText(key)} data px 0  append`),
+  ],
+  ['spaceExecute', 'write key', (key) => inSpace(key, 'memdb.define ["k",1,"a"]')],
+  ['spaceQuery', 'read key', (key) => serial(key, { id: undefined, value: commands('memdb.queues', 'memdb.indexes') })],
   ['getMany', 'read key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],
   ['deleteMany', 'write key', (key) => Buffer.concat([Uint8Array.of(Consistency.quorum, 0, 1, 0, key.length, 0), key])],
   ['counterGet', 'read counter', (name) => encodeCounterGet(Consistency.quorum, name)],

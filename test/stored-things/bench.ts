@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { SegmentRecords } from '../../src/backup/contents/segment-records.js';
-import type { SegmentPart } from '../../src/backup/history/restore-point.js';
+import type { RestorePoint, SegmentPart } from '../../src/backup/history/restore-point.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { BackupStage } from '../backup/backup-stage.js';
@@ -127,7 +127,7 @@ export class Bench {
   async hasCopy(row: Row): Promise<boolean> {
     const seen = await this.#run(row, 'read', true);
     await this.#run(row, 'erase', true);
-    return isDeepStrictEqual(seen, row.seen.intact);
+    return isDeepStrictEqual(seen, row.thing.copied?.(row.seen.intact) ?? row.seen.intact);
   }
 
   async hasNeighbour(): Promise<boolean> {
@@ -184,14 +184,17 @@ export class Bench {
     return disk.list('log').some((file) => Buffer.from(disk.read(`log/${file}`)).includes(text));
   }
 
-  /** Writes each row twice, with a deletion in between. Returns the records that a backup then has. */
+  /** Writes each row and deletes it. Returns the records that a backup has after each of those steps. */
   async records(): Promise<Iterable<SegmentRecords>> {
     await this.#createApplications();
-    for (const state of ['intact', 'lost', 'intact'] as const) await this.bring(state);
-    const { manifest } = await this.#stage.backup();
+    const segments: RestorePoint['nodes'][0]['segments'][0][] = [];
+    for (const state of ['intact', 'lost'] as const) {
+      await this.bring(state);
+      segments.push(...(await this.#stage.backup()).manifest.nodes[0].segments);
+    }
     const read = ({ object }: SegmentPart) => this.#stage.bucket.objects.get(object) as Uint8Array;
     function* all(): Generator<SegmentRecords, void> {
-      for (const { parts, generation } of manifest.nodes[0].segments) {
+      for (const { parts, generation } of segments) {
         const cursor = new SegmentRecords(Buffer.concat(parts.map(read)), generation, false, 0);
         while (cursor.next()) yield cursor;
       }

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { commandsFor } from '../../src/cli/command-table.js';
 import type { CliContext } from '../../src/cli/context/cli-context.js';
 import { decodeRoot } from '../../src/collections/collection.js';
-import { SpaceRange } from '../../src/collections/spaces/space-range.js';
+import { JobRange, SpaceRange } from '../../src/collections/spaces/space-range.js';
 import { latin1Of } from '../../src/model/page.js';
 import { RecordKind } from '../../src/model/record.js';
 import { Bench, rowsOf } from './bench.js';
@@ -14,13 +14,19 @@ import { Facts, TOOLS, TOOLS_FOR_ONE, WHOLE_RESTORE } from './tools.js';
 /** Nothing that the source enumerates may be missing from the table in `tools.sim.long.test.ts`. */
 
 test.serial('the rows have every kind of record, every type of collection, and every range of a space', async (t) => {
-  const found = { kinds: new Set<number>(), types: new Set<number>(), ranges: new Set<string>() };
+  const found = {
+    kinds: new Set<number>(),
+    types: new Set<number>(),
+    ranges: new Set<string>(),
+    jobRanges: new Set<string>(),
+  };
   for (const record of await new Bench(rowsOf(Object.entries(THINGS))).records()) {
     found.kinds.add(record.kind);
     const { serial, value } = record.describe();
     const { collection } = serial?.hasRoot ? decodeRoot(latin1Of(value, 0, value.length)) : {};
     if (collection !== undefined) found.types.add(collection.type);
     if (collection?.space !== undefined) for (const key of collection.top?.keys ?? []) found.ranges.add(key[0]);
+    for (const key of collection?.jobs?.top.keys ?? []) found.jobRanges.add(key[0]);
   }
   const lacking = <Value>(all: Record<string, Value>, some: Set<Value>) =>
     Object.keys(all).filter((name) => !some.has(all[name]));
@@ -29,6 +35,7 @@ test.serial('the rows have every kind of record, every type of collection, and e
       ...lacking(RecordKind, found.kinds),
       ...lacking(CollectionType, found.types),
       ...lacking(SpaceRange, found.ranges),
+      ...lacking(JobRange, found.jobRanges),
     ],
     [],
     'give each of these a row in things.ts',

@@ -1,6 +1,13 @@
 import type { Client, CounterOptions } from '@memdb/client';
 import { breakLock, sendCommands } from '@memdb/client/tools';
-import { byteText, decodeLockLine, type ElementsTypeName, type RespValue } from '@memdb/protocol';
+import {
+  byteText,
+  decodeLockLine,
+  type ElementsTypeName,
+  JOB_ID_BYTES,
+  JOB_STATES,
+  type RespValue,
+} from '@memdb/protocol';
 import { PART_ELEMENTS } from '../../src/migrate/collection-part.js';
 import { databaseKeyPrefix } from '../../src/model/database-prefix.js';
 import { NO_LIBRARIES } from '../../src/redis/commands/functions/libraries.js';
@@ -29,7 +36,9 @@ export interface Thing {
   /** Set if it is in a database from 1 to 15. */
   readonly isInOtherDatabase?: true;
   /** What the tools should count of it. The keys include those in spaces, and the locks. */
-  readonly counts: Partial<Record<'keys' | 'spaces' | 'counters' | 'locks' | 'libraries', number>>;
+  readonly counts: Partial<
+    Record<'keys' | 'spaces' | 'counters' | 'locks' | 'libraries' | 'jobs' | 'receipts' | 'indexes', number>
+  >;
   /** Stores it. A space gets back what `change` has deleted. */
   readonly write: Step;
   /** Gives it another value. A space loses one key unless it has none, and gets the key `newer`. */
@@ -37,6 +46,8 @@ export interface Thing {
   readonly erase: Step;
   /** All that a program can see of it. */
   readonly read: Step;
+  /** What a copy under another name has of that. Default: all. */
+  readonly copied?: (seen: unknown) => unknown;
 }
 
 /** The values of things contain this, so that a test can look for them on a disk. */
@@ -178,6 +189,72 @@ function library(): Thing {
 }
 
 const expire: Step = ({ db, name, laterMs }) => db.space(name).expire({ expiresAt: new Date(laterMs) });
+const emptied: Step = ({ db, name }) => db.space(name).deleteMany(['k', 'plan']);
+
+const inSpace = async ({ db, name }: Site, ...commands: Words[]): Promise<unknown[]> =>
+  (await sendCommands(db, name, commands, true, { space: true })).map(shown);
+
+const INDEXES = ['["k",1,"secret"]', '["none:",0,"a","b.c"]'];
+const QUEUE = 'shop:hooks';
+const idOf = (letter: string): string => letter.repeat(JOB_ID_BYTES);
+
+/** The extras of a space that are the same after each `write`, and that `change` leaves alone. */
+const EXTRAS = {
+  indexes: {
+    count: INDEXES.length,
+    write: (site) => inSpace(site, ['memdb.define', ...INDEXES]),
+    read: (site) => inSpace(site, ['memdb.indexes'], ['memdb.count', INDEXES[0], '', '', `"${MARK}"`]),
+  },
+  // One runs, one waits behind it, one for its time, one is held and one has failed.
+  jobs: {
+    count: 5,
+    write: (site) => {
+      const load = (state: string, letter: string, key: string, timeMs = site.laterMs): Words => [
+        ...['memdb.load', QUEUE, state, idOf(letter), key, 2, site.laterMs, timeMs],
+        ...[`${MARK} ${letter}`, `error of ${MARK}`],
+      ];
+      return inSpace(
+        site,
+        ...[load('held', 'a', MARK, 1e12), load('held', 'b', MARK), load('held', 'c', '')],
+        ['memdb.resume', QUEUE],
+        ['memdb.take', QUEUE, 1, DAY_MS, 0, 25, 1000],
+        ...[load('held', 'd', ''), load('failed', 'e', 'other')],
+      );
+    },
+    // A tool holds each job that has not failed.
+    read: async (site) => {
+      const pages = await inSpace(site, ...JOB_STATES.map((state) => ['memdb.jobs', QUEUE, state, '', 10, 1]));
+      return (pages as [unknown, unknown[][]][])
+        .flatMap(([, jobs], at) => jobs.map((job) => job.with(4, JOB_STATES[at] === 'failed')))
+        .sort();
+    },
+  },
+  receipts: {
+    count: 1,
+    write: (site) => inSpace(site, ['memdb.keep', idOf('r'), site.laterMs, MARK, 'load']),
+    read: (site) => inSpace(site, ['memdb.receipt', idOf('r'), site.laterMs]),
+  },
+} satisfies Record<string, { count: number; write: Step; read: Step }>;
+
+function spaceWith(kinds: readonly (keyof typeof EXTRAS)[], hasKeys: boolean): Thing {
+  const plain = space(
+    () => [['set', JSON.stringify({ secret: MARK })]],
+    async (site) => {
+      for (const kind of kinds) await EXTRAS[kind].write(site);
+      if (!hasKeys) await emptied(site);
+    },
+  );
+  const read = async (site: Site) => ({
+    keys: await plain.read(site),
+    indexes: await EXTRAS.indexes.read(site),
+    jobs: await EXTRAS.jobs.read(site),
+    receipts: await EXTRAS.receipts.read(site),
+  });
+  const counts = Object.fromEntries(kinds.map((kind) => [kind, EXTRAS[kind].count]));
+  const copied = (seen: unknown) => ({ ...(seen as object), jobs: [], receipts: [null] });
+  return { ...plain, counts: { ...(hasKeys && plain.counts), spaces: 1, ...counts }, read, copied };
+}
+
 const DAY_MS = 86_400_000;
 const inDatabase3 = (name: string): Uint8Array => Buffer.concat([databaseKeyPrefix(3), Buffer.from(name)]);
 
@@ -230,10 +307,10 @@ export const THINGS: Record<string, Thing> = {
   'library of functions': library(),
   'space with an expiry': space(VALUES.string, expire),
   'empty space with an expiry': {
-    ...space(VALUES.string, async (site) => [
-      await expire(site),
-      await site.db.space(site.name).deleteMany(['k', 'plan']),
-    ]),
+    ...space(VALUES.string, async (site) => [await expire(site), await emptied(site)]),
     counts: { spaces: 1 },
   },
+  'space with indexes, jobs and receipts': spaceWith(['indexes', 'jobs', 'receipts'], true),
+  'space with only jobs': spaceWith(['jobs'], false),
+  'space with only receipts': spaceWith(['receipts'], false),
 };

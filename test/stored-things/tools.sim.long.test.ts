@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Bench, type Row, rowsOf } from './bench.js';
 import { MARK, THINGS } from './things.js';
-import { type Cell, Facts, TOOLS, TOOLS_FOR_ONE, WHOLE_RESTORE } from './tools.js';
+import { type Cell, extras, Facts, TOOLS, TOOLS_FOR_ONE, WHOLE_RESTORE } from './tools.js';
 
 /** Each kind of stored thing against each tool. A cell checks the data, the figures that are printed, and the exit code. */
 
@@ -54,11 +54,16 @@ for (const things of GROUPS.values()) {
       for (const row of rows) await check(tool, cellOf(one, row.name), [row]);
     for (const [tool, cellOf] of Object.entries(TOOLS)) await check(tool, cellOf(it));
 
-    t.true(it.exported + it.libraries === 0 || bench.isOnDisk(MARK));
+    t.true(it.exported + it.libraries + it.jobs + it.receipts === 0 || bench.isOnDisk(MARK));
     await check('compact after a deletion', { ...(TOOLS.compact(it) as Cell), from: 'lost' });
     t.false(bench.isOnDisk(MARK));
 
-    const says = [`${it.keys + bench.neighbourKeys} keys`, it.counters > 0 && `${it.counters} counters`, 'restored'];
+    const says = [
+      `${it.keys + bench.neighbourKeys} keys`,
+      it.counters > 0 && `${it.counters} counters`,
+      'restored',
+      ...extras(it),
+    ];
     await check(
       'a whole restore',
       { run: WHOLE_RESTORE, from: 'lost', to: 'intact', says },

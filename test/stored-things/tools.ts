@@ -34,6 +34,9 @@ export class Facts {
   readonly counters: number = 0;
   readonly locks: number = 0;
   readonly libraries: number = 0;
+  readonly jobs: number = 0;
+  readonly receipts: number = 0;
+  readonly indexes: number = 0;
   /** The keys that an export has, and all that it has. */
   readonly exported: number;
   readonly items: number;
@@ -56,6 +59,15 @@ export class Facts {
 }
 
 const plural = (count: number, one: string): string => `${count} ${one}${count === 1 ? '' : 's'}`;
+/** The jobs, receipts and indexes that there are, in words. */
+export const extras = ({ jobs, receipts, indexes }: Pick<Facts, 'jobs' | 'receipts' | 'indexes'>): Cell['says'] => [
+  jobs > 0 && plural(jobs, 'job'),
+  receipts > 0 && plural(receipts, 'receipt'),
+  indexes > 0 && `${indexes} indexes`,
+];
+/** One in five has failed. */
+const held = ({ jobs }: Facts): string | false =>
+  jobs > 0 && `${jobs * 0.8} jobs are held until \`memdb jobs resume --app shop\``;
 const isOfApp = ({ store }: Facts): boolean => store !== 'cluster';
 
 /** The keys of the rows in the list of restore points. */
@@ -70,10 +82,11 @@ function restore(it: Facts, options: string, cell: Omit<Cell, 'run'>): Cell {
   return { run: `restore --from B --at 1${it.app} ${options}`.trim(), ...cell };
 }
 
-const restored = ({ keys, spaces, counters }: Facts, verb = 'restored'): Cell['says'] => [
+const restoredKeys = ({ keys, spaces, counters }: Facts, verb = 'restored'): Cell['says'] => [
   `${keys} keys${counters > 0 ? ` and ${counters} counters` : ''} ${verb}`,
   spaces > 0 && `${keys} keys of the backup are in ${plural(spaces, 'space')}`,
 ];
+const restored = (it: Facts): Cell['says'] => [held(it), ...restoredKeys(it), ...extras(it)];
 
 /** A restore of lost things, whose options choose them or something else. */
 function restoreOfLost(it: Facts, options: string, isChosen = true): Cell {
@@ -88,10 +101,12 @@ const kept = ({ keys, lacking, counters }: Facts): Cell['says'] => [
   counters > 0 && `${counters} counters had a value`,
 ];
 
-const stored = ({ exported, spaces, counters, libraries }: Facts): Cell['says'] => [
+const storedKeys = ({ exported, spaces, counters, libraries }: Facts): Cell['says'] => [
   `${plural(exported, 'key')}${counters > 0 ? ` and ${plural(counters, 'counter')}` : ''}${libraries > 0 ? ' and 1 function library' : ''} stored`,
   exported * spaces > 0 && `(${plural(exported, 'key')} in ${plural(spaces, 'space')})`,
 ];
+
+const stored = (it: Facts): Cell['says'] => [...storedKeys(it), ...extras(it)];
 
 function importing(it: Facts, options: string, cell: Omit<Cell, 'run'>): Cell {
   return { run: `import keys.jsonl${it.app} ${options}`.trim(), ...cell };
@@ -100,7 +115,7 @@ function importing(it: Facts, options: string, cell: Omit<Cell, 'run'>): Cell {
 /** An import of lost things, where the options of export and import choose them or something else. No export has a lock. */
 function importOfLost(it: Facts, exported: string, options: string, isChosen = true): Cell {
   return isChosen && it.locks === 0
-    ? importing(it, options, { exported, from: 'lost', to: 'intact', says: stored(it) })
+    ? importing(it, options, { exported, from: 'lost', to: 'intact', says: [...stored(it), held(it)] })
     : importing(it, options, { exported, from: 'lost', says: ['0 keys stored'] });
 }
 
@@ -115,7 +130,8 @@ function importOverChanged(it: Facts, options: string, removed: string | false =
 
 function compare(it: Facts, from: State, differences: number, options = ''): Cell {
   const found = differences === 0 ? 'no difference' : plural(differences, 'difference');
-  const says = [`${plural(it.exported, 'key')} of the source compared: ${found}`];
+  const hasKeys = it.exported > 0 || !extras(it).some(Boolean);
+  const says = [hasKeys && plural(it.exported, 'key'), ...extras(it), ` of the source compared: ${found}`];
   return { run: `compare keys.jsonl${it.app} ${options}`.trim(), from, code: differences === 0 ? 0 : 3, says };
 }
 
@@ -129,6 +145,7 @@ function deletion(it: Facts, option: '--dry-run' | '--yes'): Cell {
     to: isReal && it.locks === 0 ? 'lost' : 'intact',
     says: [
       `${isReal ? 'deleted ' : ''}${it.spaces > 0 ? `${plural(it.spaces, 'space')} with ` : ''}${keys}`,
+      ...extras({ ...it, indexes: 0 }),
       isReal && it.locks > 0 && `held locks stay: ${it.locks}`,
     ],
   };
@@ -150,12 +167,13 @@ export const TOOLS: Record<string, (it: Facts) => Cell | false> = {
   'backups --verify': (it) => ({
     run: 'backups --from B --at 1 --verify',
     from: 'lost',
-    says: ['is sound', figure(it), `${it.counters} counters`],
+    says: ['is sound', figure(it), `${it.counters} counters`, ...extras(it)],
   }),
 
   restore: (it) => restoreOfLost(it, '--allow-loss --skip-size-check'),
   'restore --merge': (it) => restoreOfLost(it, '--merge'),
-  'restore --dry-run': (it) => restore(it, '--dry-run', { from: 'lost', says: restored(it, 'would be restored') }),
+  'restore --dry-run': (it) =>
+    restore(it, '--dry-run', { from: 'lost', says: [...restoredKeys(it, 'would be restored'), ...extras(it)] }),
   'restore --prefix of others': (it) => restoreOfLost(it, '--prefix other', false),
   'restore --prefix': (it) => restoreOfLost(it, `--prefix ${PREFIX}`, it.libraries === 0),
   'restore --store main': (it) => isOfApp(it) && restoreOfLost(it, '--store main', it.store === 'main'),
@@ -190,12 +208,18 @@ export const TOOLS: Record<string, (it: Facts) => Cell | false> = {
   'export --format rdb': (it) => it.store === 'redis' && importOfLost(it, '--format rdb --for redis-7.4 --merge', ''),
   // An import takes libraries whatever the prefix is.
   'import --prefix of others': (it) => importOfLost(it, '', '--prefix other', it.libraries > 0),
+  'export --format rdb of spaces': (it) =>
+    it.spaces > 0 && {
+      ...{ run: `export${it.app} --format rdb --store main`, from: 'intact', code: 1 },
+      says: [`${plural(it.spaces, 'space')} with `, ...extras(it), 'left out'],
+    },
   'import --dry-run': (it) =>
     importing(it, '--dry-run', {
       from: 'lost',
       says: [
         `keys                   ${it.exported}`,
         it.spaces > 0 && `${it.spaces}, whose keys are counted`,
+        ...extras(it),
         'Nothing was stored',
       ],
     }),
@@ -227,7 +251,7 @@ export const TOOLS: Record<string, (it: Facts) => Cell | false> = {
     compare(it, 'changed', it.spaces > 0 ? it.spaces + it.lacking : it.items + it.locks),
   'compare --database': (it) =>
     it.store === 'redis' && compare(it, 'changed', it.keys, '--from-database 0 --database 0'),
-  'compare after a loss': (it) => compare(it, 'lost', it.items || it.spaces),
+  'compare after a loss': (it) => compare(it, 'lost', it.items + it.jobs + it.receipts + it.indexes || it.spaces),
 
   'delete --dry-run': (it) => deletion(it, '--dry-run'),
   compact: () => ({ run: 'compact', from: 'intact', says: ['1 of 1 nodes have erased'] }),
@@ -238,13 +262,17 @@ export const TOOLS: Record<string, (it: Facts) => Cell | false> = {
 export const TOOLS_FOR_ONE: Record<string, (it: Facts, name: string) => Cell | false> = {
   'backups --space': (it, name) => ({
     ...{ run: `backups --from B${it.app} --space ${name}`, from: 'lost', code: it.spaces > 0 ? 0 : 3 },
-    says: [' absent\n1 ', it.spaces > 0 ? ` ${it.keys}\n` : ' absent'],
+    says: [' absent\n1 ', it.spaces > 0 ? `Z  ${it.keys}` : ' absent', ...extras(it)],
   }),
   'restore --space': (it, name) => restoreOfLost(it, `--space ${name}`, it.spaces > 0),
   'export --space': (it, name) => it.spaces > 0 && importOfLost(it, `--space ${name}`, `--space ${name}`),
   'export --counter': (it, name) => it.counters > 0 && importOfLost(it, `--counter ${name}`, ''),
   'restore --space --as': (it, name) =>
-    it.spaces > 0 && restore(it, `--space ${name} --as copy`, { from: 'changed', isCopied: true, says: restored(it) }),
+    it.spaces > 0 &&
+    restore(it, `--space ${name} --as copy`, {
+      ...{ from: 'changed', isCopied: true },
+      says: [...restoredKeys(it), ...extras({ ...it, indexes: 0 }), it.jobs + it.receipts > 0 && 'left out'],
+    }),
   'compare --space': (it, name) => it.spaces > 0 && compare(it, 'changed', 1 + it.lacking, `--space ${name}`),
   'delete --space': (it, name) =>
     it.spaces > 0 && {

@@ -161,19 +161,20 @@ export class BackupContents {
     return expiresAtMs !== undefined && expiresAtMs <= this.#nowMs();
   }
 
-  /** A space without an expiry ends with its last key, which its record need not tell. */
+  /** A space without an expiry ends with its last key, job and receipt, which its record need not tell. */
   #isEmptied(record: DescribedRecord, file: number): boolean {
     if (!isSpace(record) || !hasDueKeys(record.value, this.#nowMs())) return false;
-    for (const _ of this.#entriesOf(record, file)) return false;
+    const reading = { nowMs: this.#nowMs(), keepsEmpty: this.#hasEmptySpaces };
+    for (const _ of partsOfSpaceRoot({ expiresAtMs: undefined, ...record }, this.#pagesOf(file), reading)) return false;
     return true;
   }
 
   #entriesOf(record: DescribedRecord, file: number): Iterable<StoreEntry> {
     const { key, value, expiresAtMs, serial } = record;
     if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
-    return isSpace(record)
-      ? partsOfSpaceRoot({ key, value, expiresAtMs }, this.#pagesOf(file), this.#nowMs(), this.#hasEmptySpaces)
-      : this.#partsOfCollection(record, file);
+    if (!isSpace(record)) return this.#partsOfCollection(record, file);
+    const reading = { nowMs: this.#nowMs(), keepsEmpty: this.#hasEmptySpaces, skipsJobs: this.#part.isRenamed };
+    return partsOfSpaceRoot({ key, value, expiresAtMs }, this.#pagesOf(file), reading);
   }
 
   #partsOfCollection({ key, value, expiresAtMs }: DescribedRecord, file: number): Iterable<KeyEntry> {

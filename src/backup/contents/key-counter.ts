@@ -2,6 +2,8 @@ import { byteText, keyPrefixOf } from '@memdb/protocol';
 import type { PageSource } from '../../collections/page-reader.js';
 import type { Space } from '../../collections/spaces/space.js';
 import { openRoot, type RootRecord } from '../../migrate/root-elements.js';
+import { jobsAndReceiptsOf } from '../../migrate/root-extras.js';
+import { ExtraCounts } from '../../migrate/space-extras.js';
 import type { DatabaseOwners } from '../../model/database-names.js';
 import { databaseOfBytes } from '../../model/database-prefix.js';
 import { type KeysByDatabase, type MainStoreKeys, mainStoresOf, totalKeys } from '../backup-manifest.js';
@@ -15,6 +17,7 @@ export interface KeyCounts {
   /** The number of spaces, and of the `keys` that lie in them. */
   readonly spaces: number;
   readonly keysInSpaces: number;
+  readonly extras: ExtraCounts;
   readonly expired: number;
 }
 
@@ -29,6 +32,7 @@ export class KeyCounter {
   readonly #owners: ReadonlyMap<string, string>;
   #spaces = 0;
   #keysInSpaces = 0;
+  readonly #extras: ExtraCounts = new ExtraCounts();
 
   constructor(applications: DatabaseOwners) {
     this.#owners = new Map(applications?.map(({ name }) => [keyPrefixOf(name), name]));
@@ -36,7 +40,7 @@ export class KeyCounter {
 
   get counts(): KeyCounts {
     const [databases, expired] = [this.#databases, this.expired];
-    const ofSpaces = { spaces: this.#spaces, keysInSpaces: this.#keysInSpaces };
+    const ofSpaces = { spaces: this.#spaces, keysInSpaces: this.#keysInSpaces, extras: this.#extras };
     return { keys: totalKeys(databases), databases, mainStores: mainStoresOf(this.#mainStores), ...ofSpaces, expired };
   }
 
@@ -54,18 +58,22 @@ export class KeyCounter {
     if (keys > 0) this.#databases[database] = (this.#databases[database] ?? 0) + keys;
   }
 
-  /** Counts the keys of a space that has all its pages. Of one that `hasEnded`, all have expired. */
+  /** Counts the keys and extras of a space that has all its pages. Of one that `hasEnded`, all have expired. */
   addSpace(
     { key, value }: Pick<RootRecord, 'key' | 'value'>,
     pages: PageSource,
     hasEnded: boolean,
     nowMs: number,
   ): void {
-    const { keys } = openRoot(value, pages) as Space;
+    const open = (): Space => openRoot(value, pages) as Space;
+    const space = open();
+    const { keys } = space;
     const expired = hasEnded ? keys.count : keys.expiredNames(nowMs, Number.POSITIVE_INFINITY).size;
     this.expired += expired;
     if (hasEnded) return;
     this.#spaces++;
+    this.#extras.add({ indexes: keys.indexes?.all.length });
+    if (space.jobs !== undefined) this.#extras.add(ExtraCounts.of(jobsAndReceiptsOf(open, nowMs)));
     this.#keysInSpaces += keys.count - expired;
     this.add(key, keys.count - expired);
   }

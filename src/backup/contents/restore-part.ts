@@ -103,6 +103,11 @@ export class RestorePart {
     this.#prefixText = byteText(Buffer.from(this.prefix));
   }
 
+  /** Whether a space is restored beside itself. The copy gets no jobs or receipts, since each job would then run twice. */
+  get isRenamed(): boolean {
+    return this.asSpace !== this.space;
+  }
+
   /** How the keys of the part begin in a database of the cluster. */
   prefixIn(database: number): string {
     return database === 0 ? this.#stored(this.asSpace ?? this.prefix) : this.prefix;
@@ -182,7 +187,7 @@ export class RestorePart {
 
   /** An entry of the databases 0 to 15, in the database that gets it, and under the name that it gets. */
   place(entry: StoreEntry): StoreEntry {
-    if (this.asSpace !== this.space) return { ...entry, key: Buffer.from(this.prefixIn(0)) };
+    if (this.isRenamed) return { ...entry, key: Buffer.from(this.prefixIn(0)) };
     if (!this.isMoved) return entry;
     if (entry.kind === 'space') {
       const message = `nothing is restored, because only database 0 can have the space ${showValue(entry.key)}; leave out --as, or choose other keys with --prefix`;

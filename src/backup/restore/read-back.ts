@@ -1,7 +1,9 @@
 import { byteText, Namespace, textBytes } from '@memdb/protocol';
+import { isOutdated } from '../../collections/spaces/space-jobs.js';
 import { EXPIRY_TOLERANCE_MS } from '../../migrate/codecs/differences.js';
 import type { KeyEntry, SpacePart, StoreEntry } from '../../migrate/entry.js';
 import type { KeyAddress } from '../../migrate/key-address.js';
+import { ExtraCounts, idOfExtra } from '../../migrate/space-extras.js';
 import { CollectionError } from '../../migrate/target/key-commands.js';
 import type { ReadKey } from '../../migrate/target/read-key.js';
 import type { ReadOptions } from '../../migrate/target/read-options.js';
@@ -11,7 +13,7 @@ import { nameHash } from '../../model/record.js';
 /** What a cluster has of a backup's key. */
 export type Finding = 'same' | 'differs' | 'missing' | 'expired';
 
-/** What a cluster has of a backup's space, in numbers of keys. */
+/** What a cluster has of a backup's space, in numbers of keys and of extras. */
 export interface SpaceFinding {
   /** Whether the cluster has any value under that name. */
   readonly isTaken: boolean;
@@ -19,6 +21,8 @@ export interface SpaceFinding {
   readonly differing: number;
   /** The keys that only the cluster's space has. */
   readonly newer: number;
+  readonly missingExtras: ExtraCounts;
+  readonly newerExtras: ExtraCounts;
 }
 
 /** Gets what the cluster has of each key and space. */
@@ -34,6 +38,7 @@ class Digest implements KeyAddress {
   sum = 0;
   /** Of a space, the sum of each key by its name. */
   sums: Map<string, number> | undefined;
+  extraIds: Set<string> | undefined;
   /** When the key expires, or its last field does. */
   endsAtMs = 0;
   /** Fields and inner keys that expire by then do not count. */
@@ -55,6 +60,10 @@ class Digest implements KeyAddress {
 
   #addKeys(entry: SpacePart): void {
     this.sums ??= new Map();
+    this.extraIds ??= new Set();
+    if ((entry.expiresAtMs ?? Number.POSITIVE_INFINITY) > this.horizonMs)
+      for (const extra of entry.extras)
+        if (extra.kind !== 'receipt' || !isOutdated(extra, this.horizonMs)) this.extraIds.add(idOfExtra(extra));
     for (const inner of entry.entries) {
       this.#inner ??= new Digest(inner, this.horizonMs);
       this.#inner.add(inner);
@@ -101,22 +110,25 @@ export async function readBack(entries: Iterable<StoreEntry>, options: ReadOptio
     const saved = address as Digest;
     const found = stored && (await digestOf(stored, saved));
     if (saved.sums !== undefined)
-      findings.onSpace(saved, { isTaken: stored !== undefined, ...differences(saved.sums, found?.sums) });
+      findings.onSpace(saved, { isTaken: stored !== undefined, ...differences(saved, found) });
     else if (stored === undefined) findings.onKey(saved, saved.endsAtMs <= horizonMs() ? 'expired' : 'missing');
     else findings.onKey(saved, found?.sum === saved.sum && found.sums === undefined ? 'same' : 'differs');
   }
 }
 
-function differences(
-  saved: ReadonlyMap<string, number>,
-  stored: ReadonlyMap<string, number> = new Map(),
-): Omit<SpaceFinding, 'isTaken'> {
+function differences(one: Digest, found: Digest | undefined): Omit<SpaceFinding, 'isTaken'> {
+  const [saved, stored] = [one, found].map((digest) => digest?.sums ?? new Map<string, number>());
+  const [savedIds, storedIds] = [one, found].map((digest) => digest?.extraIds ?? new Set<string>());
   let [missing, differing] = [0, 0];
   for (const [name, sum] of saved) {
     if (!stored.has(name)) missing++;
     else if (stored.get(name) !== sum) differing++;
   }
-  return { missing, differing, newer: stored.size - (saved.size - missing) };
+  return {
+    ...{ missing, differing, newer: stored.size - (saved.size - missing) },
+    missingExtras: ExtraCounts.ofIds(savedIds.difference(storedIds)),
+    newerExtras: ExtraCounts.ofIds(storedIds.difference(savedIds)),
+  };
 }
 
 /** Undefined for a collection that a client changes while it is read. */

@@ -24,7 +24,7 @@ export async function requireEmpty(
   }
   if (part.asSpace !== undefined) {
     if (!(await withRetries(() => client.contains(part.prefixIn(0), { timeoutMs, consistency: 'quorum' })))) return;
-    const message = `the cluster has a space ${showValue(Buffer.from(part.asSpace))}, or another value at that key, so nothing is restored. --merge-spaces adds the keys that it lacks, --as NAME restores the space beside it, and --overwrite replaces it as a whole`;
+    const message = `the cluster has a space ${showValue(Buffer.from(part.asSpace))}, or another value at that key, so nothing is restored. --merge-spaces adds the keys and jobs that it lacks, --as NAME restores the space beside it, and --overwrite replaces it as a whole`;
     throw new CliError('cluster-not-empty', ExitCode.failed, message);
   }
   for (const database of databases) {

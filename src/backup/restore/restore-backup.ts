@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import type { WireSetting } from '@memdb/protocol';
 import { databaseLimitsOf } from '../../config/cluster-settings.js';
 import type { StoreEntry } from '../../migrate/entry.js';
+import { ExtraCounts } from '../../migrate/space-extras.js';
 import { raiseStamps, restoreMarginOf } from '../../migrate/target/raise-stamps.js';
 import { FITS_AS_IT_IS, type Fit, Room } from '../../migrate/target/room.js';
 import { exceededLimit } from '../../migrate/target/size-limits.js';
@@ -64,6 +65,8 @@ export interface RestoreOptions extends Omit<WriterOptions, 'client' | 'part'>, 
 }
 
 export interface RestoreResult extends BackupCounts, Written {
+  /** The jobs and receipts of a space that is restored under another name. They are not among `extras`. */
+  readonly extrasLeftOut: ExtraCounts;
   /** The nodes whose logs are damaged. */
   readonly damagedNodes: readonly number[];
   /** The cluster's settings in the backup; none for a part. */
@@ -284,10 +287,13 @@ function resultOf(
   newSecrets: readonly string[],
 ): RestoreResult {
   const loss = logs.damage?.lossIn(part.database);
+  const { jobs, receipts, indexes } = counts.extras;
   const damaged = loss === undefined ? [] : [`the backup is damaged, so ${loss}`];
   return {
     ...counts,
     ...written,
+    extras: part.isRenamed ? new ExtraCounts().add({ indexes }) : counts.extras,
+    extrasLeftOut: new ExtraCounts().add(part.isRenamed ? { jobs, receipts } : {}),
     newSecrets,
     damagedNodes: logs.damage?.nodes ?? [],
     settings: part.isWhole ? settingsOf(logs) : [],

@@ -1,6 +1,7 @@
 import type { StoreEntry } from '../../migrate/entry.js';
 import { idOf, type KeyAddress, placeOf } from '../../migrate/key-address.js';
 import { countWithNoun } from '../../migrate/omissions.js';
+import { contentsText, ExtraCounts } from '../../migrate/space-extras.js';
 import type { ReadOptions } from '../../migrate/target/read-options.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { showValue } from '../../terminal/value-text.js';
@@ -17,6 +18,7 @@ export function keyText(address: KeyAddress, part: RestorePart): string {
 
 interface CheckOptions extends ReadOptions {
   readonly part: RestorePart;
+  readonly mergesSpaces?: boolean | undefined;
   readonly onWarning: (text: string) => void;
   readonly onChecked?: ((keys: number) => void) | undefined;
 }
@@ -25,10 +27,15 @@ interface CheckOptions extends ReadOptions {
 export class RestoreCheck {
   missing = 0;
   differing = 0;
+  readonly missingExtras: ExtraCounts = new ExtraCounts();
+  /** The extras that the spaces of the cluster lose by being replaced. */
+  readonly newerExtras: ExtraCounts = new ExtraCounts();
+  /** The extras of the spaces that are absent, although they were written. */
+  readonly #vanished: ExtraCounts = new ExtraCounts();
   /** The ids of the keys and spaces that the cluster has refused, which is reason enough for them to be missing. */
   readonly refused: Set<string> = new Set();
-  /** The missing keys of the spaces whose names are taken, the number of those spaces, and the first. */
-  #lacking: { keys: number; spaces: number; readonly first: KeyAddress } | undefined;
+  /** What is missing in the spaces whose names are taken, the number of those spaces, and the first. */
+  #lacking: { keys: number; readonly extras: ExtraCounts; spaces: number; readonly first: KeyAddress } | undefined;
   #checked = 0;
   readonly #named = { missing: 0, differing: 0 };
   readonly #options: CheckOptions;
@@ -39,7 +46,7 @@ export class RestoreCheck {
 
   /** Reads these keys from the cluster. Returns how many of them are missing, apart from refused ones and `spaceShortfalls`. */
   async compare(entries: Iterable<StoreEntry>): Promise<number> {
-    const { part, onChecked } = this.#options;
+    const { part, mergesSpaces, onChecked } = this.#options;
     let unexplained = 0;
     const onKey = (address: KeyAddress, finding: Finding): void => {
       onChecked?.(++this.#checked);
@@ -49,23 +56,26 @@ export class RestoreCheck {
       this.#note('missing', 1, `${keyText(address, part)} is missing`);
       if (!this.refused.has(idOf(address))) unexplained++;
     };
-    const onSpace = (address: KeyAddress, { isTaken, missing, differing }: SpaceFinding): void => {
+    const onSpace = (address: KeyAddress, { isTaken, missing, differing, missingExtras }: SpaceFinding): void => {
       onChecked?.(++this.#checked);
       const space = spaceText(address, part);
       if (differing > 0)
         this.#note('differing', differing, `${space} keeps its own value of ${countWithNoun(differing, 'key')}`);
-      if (missing === 0) return;
-      this.#note(
-        'missing',
-        missing,
-        `${space} ${isTaken ? 'lacks' : 'is missing, with'} ${countWithNoun(missing, 'key')} of the backup`,
-      );
+      // A merge has left a space's own jobs to its workers, which may have finished them by now.
+      const extras = isTaken && mergesSpaces ? new ExtraCounts() : missingExtras;
+      if (missing + extras.total === 0) return;
+      const contents = contentsText({ ...extras, keys: missing });
+      this.#note('missing', missing, `${space} ${isTaken ? 'lacks' : 'is missing, with'} ${contents} of the backup`);
+      this.missingExtras.add(extras);
       if (this.refused.has(idOf(address))) return;
-      if (!isTaken) unexplained += missing;
-      else {
-        this.#lacking ??= { keys: 0, spaces: 0, first: address };
+      if (isTaken) {
+        this.#lacking ??= { keys: 0, extras: new ExtraCounts(), spaces: 0, first: address };
         this.#lacking.keys += missing;
+        this.#lacking.extras.add(extras);
         this.#lacking.spaces++;
+      } else {
+        unexplained += missing;
+        this.#vanished.add(extras);
       }
     };
     await readBack(entries, this.#options, { onKey, onSpace });
@@ -77,29 +87,33 @@ export class RestoreCheck {
     return this.#lacking?.keys ?? 0;
   }
 
-  /** Says how to get the keys that existing spaces lack. */
+  /** Says how to get what existing spaces lack, and the extras of absent ones. */
   get spaceShortfalls(): string[] {
-    if (this.#lacking === undefined) return [];
-    const { keys, spaces, first } = this.#lacking;
+    const vanished = this.#vanished.clauses(
+      'went with spaces that a client has deleted. A restore with --merge adds them',
+    );
+    if (this.#lacking === undefined) return vanished;
+    const { keys, extras, spaces, first } = this.#lacking;
     const { part } = this.#options;
     const { application, name } = part.nameOfSpace(first.key);
     const saved = part.space ?? name;
     const flags = `${application === undefined ? '' : `--app ${application} `}--space ${shellWord(saved)} --as ${shellWord(`${name}-restored`)}`;
     return [
-      `${countWithNoun(spaces, 'space')} of the cluster ${spaces === 1 ? 'lacks' : 'lack'} ${countWithNoun(keys, 'key')} of the backup. A restore with --merge-spaces adds them, and keeps newer writes. One with ${flags} restores a space beside itself`,
+      ...vanished,
+      `${countWithNoun(spaces, 'space')} of the cluster ${spaces === 1 ? 'lacks' : 'lack'} ${contentsText({ ...extras, keys })} of the backup. A restore with --merge-spaces adds them, and keeps newer writes. One with ${flags} restores a space beside itself`,
     ];
   }
 
-  /** Before they are replaced, names the spaces of the cluster that have keys which these lack. Returns the number of such keys. */
+  /** Before they are replaced, names the spaces of the cluster that have keys or extras which these lack. Returns the number of such keys. */
   async countNewerKeys(spaces: Iterable<StoreEntry>): Promise<number> {
     const { part, onWarning } = this.#options;
     let [keys, named] = [0, 0];
-    const onSpace = (address: KeyAddress, { newer }: SpaceFinding): void => {
+    const onSpace = (address: KeyAddress, { newer, newerExtras }: SpaceFinding): void => {
       keys += newer;
-      if (newer > 0 && ++named <= NAMED_MAX)
-        onWarning(
-          `${spaceText(address, part)} loses ${countWithNoun(newer, 'newer key')}, which the backup does not have`,
-        );
+      this.newerExtras.add(newerExtras);
+      const contents = contentsText({ ...newerExtras, keys: newer }, '', 'newer ');
+      if (contents !== '' && ++named <= NAMED_MAX)
+        onWarning(`${spaceText(address, part)} loses ${contents}, which the backup does not have`);
     };
     await readBack(spaces, this.#options, { onKey: () => {}, onSpace });
     return keys;

@@ -1,25 +1,28 @@
 import { beginsKey, type SpacePart } from '../../migrate/entry.js';
 import type { KeyAddress } from '../../migrate/key-address.js';
-import { hasEmptySpaces } from '../../migrate/target/empty-spaces.js';
-import { CollectionError } from '../../migrate/target/key-commands.js';
+import { ExtraCounts } from '../../migrate/space-extras.js';
+import { ExtrasMerge } from '../../migrate/target/extras-merge.js';
 import { KeyWriter } from '../../migrate/target/key-writer.js';
+import { requireFormat } from '../../migrate/target/space-formats.js';
 import type { PartWriter, WriteOptions } from '../../migrate/target/write-options.js';
+import { showValue } from '../../terminal/value-text.js';
 
 export interface SpaceOptions extends WriteOptions {
-  /** A space that is kept gets the keys that it lacks. */
+  /** A space that is kept gets the keys and extras that it lacks. */
   readonly mergesSpaces?: boolean | undefined;
-  /** Called for each key of a merge that the cluster refuses. */
-  readonly onRefusedKey: (space: SpacePart, key: Uint8Array, reason: string) => void;
-  /** Gets the numbers of keys that are written, and that stay as they are. */
-  readonly onDone: (written: number, kept: number) => void;
+  /** Called for each key or extra of a merge that the cluster refuses. */
+  readonly onRefusedInSpace: (space: SpacePart, subject: string, reason: string) => void;
+  /** Gets the numbers of keys that are written, and that stay as they are, and the extras that are written. */
+  readonly onDone: (written: number, kept: number, extras: ExtraCounts) => void;
 }
 
 /** Writes one space of a backup as a whole, or else merges it into the one that the cluster has. */
 export class RestoredSpace implements PartWriter {
   readonly #options: SpaceOptions;
   readonly #whole: KeyWriter;
-  #merging: KeyWriter | undefined;
+  #merging: { readonly keys: KeyWriter; readonly extras: ExtrasMerge } | undefined;
   #keys = 0;
+  readonly #extras: ExtraCounts = new ExtraCounts();
 
   constructor(options: SpaceOptions) {
     this.#options = options;
@@ -27,32 +30,48 @@ export class RestoredSpace implements PartWriter {
   }
 
   async add(part: SpacePart): Promise<undefined> {
-    if (part.entries.length === 0 && !hasEmptySpaces(this.#options))
-      throw new CollectionError('it has an expiry and no key, which needs cluster format 10');
+    try {
+      await this.#take(part);
+    } catch (error) {
+      await this.discard();
+      throw error;
+    }
+  }
+
+  async #take(part: SpacePart): Promise<void> {
+    const { mergesSpaces, onDone } = this.#options;
     const whole = this.#whole;
+    requireFormat(part, this.#options, true);
     this.#keys += part.entries.filter(beginsKey).length;
+    this.#extras.add(ExtraCounts.of(part.extras));
     await whole.add(part);
     if (!part.hasMore) await whole.finish();
-    if (this.#options.mergesSpaces && part.number === 1 && whole.kept > 0) this.#merging = this.#writerInto(part);
-    const merging = this.#merging;
-    if (merging !== undefined) for (const entry of part.entries) await merging.add(entry);
-    if (part.hasMore) return;
-    await merging?.finish();
-    this.#options.onDone(merging?.written ?? whole.written * this.#keys, merging?.kept ?? whole.kept * this.#keys);
+    if (mergesSpaces && part.number === 1 && whole.kept > 0) this.#beginMerge(part);
+    if (this.#merging !== undefined) {
+      const { keys, extras } = this.#merging;
+      for (const entry of part.entries) await keys.add(entry);
+      // The extras of a backup follow all its keys.
+      if (!part.hasMore || part.extras.length > 0) await keys.finish();
+      await extras.add(part.extras);
+      if (!part.hasMore) onDone(keys.written, keys.kept, extras.written);
+    } else if (!part.hasMore)
+      onDone(whole.written * this.#keys, whole.kept * this.#keys, whole.written > 0 ? this.#extras : new ExtraCounts());
   }
 
   async discard(): Promise<void> {
-    await Promise.all([this.#whole.abandon(), this.#merging?.abandon()]);
+    await Promise.all([this.#whole.abandon(), this.#merging?.keys.abandon()]);
   }
 
-  /** Each of its writes is on the condition that its keys are absent. */
-  #writerInto(space: SpacePart): KeyWriter {
-    return new KeyWriter({
+  /** Each write of keys is on the condition that they are absent. */
+  #beginMerge(space: SpacePart): void {
+    const refuse = (subject: string, reason: string): void => this.#options.onRefusedInSpace(space, subject, reason);
+    const keys = new KeyWriter({
       ...this.#options,
       space: space.key,
       unchanged: undefined,
       onKept: () => {},
-      onRefused: (_place, reason, address) => this.#options.onRefusedKey(space, (address as KeyAddress).key, reason),
+      onRefused: (_place, reason, address) => refuse(`the key ${showValue((address as KeyAddress).key)}`, reason),
     });
+    this.#merging = { keys, extras: new ExtrasMerge(this.#options, space.key, refuse) };
   }
 }

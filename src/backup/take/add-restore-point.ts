@@ -29,7 +29,7 @@ import {
 } from '../history/restore-point.js';
 import { requireNewestSide } from '../history/sides.js';
 import { storeLogs } from '../history/store-logs.js';
-import { countMainStores } from '../reported-keys.js';
+import { countMainStores, withNames } from '../reported-keys.js';
 import { verifyShared } from './verify-shared.js';
 
 export interface RestorePointOptions extends SnapshotOptions {
@@ -133,14 +133,15 @@ export async function addRestorePoint(options: RestorePointOptions, history: His
   });
   const isIntact = ({ object }: SegmentPart): boolean => !unusable.has(object);
   return withClusterSnapshot(options, async (snapshot) => {
-    const { topology, snapshots, keys, unfinished, applications, missing } = snapshot;
+    const { topology, snapshots, unfinished, applications, missing } = snapshot;
     if (options.guardsEncryptedDisks && snapshot.hasEncryptedDisks && encryption === undefined && newest === undefined)
       throw new CliError('encryption-needed', ExitCode.failed, WOULD_SHOW_DATA);
     requireNewestSide(topology.epoch, earlier, target.name);
     const storage = { earlier: base?.nodes ?? [], isIntact, storePart, onProgress };
     const counting = countMainStores(snapshots, topology);
     const nodes = await storeLogs(snapshots, storage).catch(giveUp);
-    const { mainStores, failure } = await counting;
+    const { mainStores, names, failure } = await counting;
+    const keys = withNames(snapshot.keys, names);
     if (failure !== undefined)
       onWarning(`this backup cannot tell whether an application has lost keys, since they are not counted: ${failure}`);
     // A warning is given before the manifest says so, in case this run is killed.

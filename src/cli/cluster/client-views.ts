@@ -7,7 +7,7 @@ import { isLibrariesKey } from '../../model/libraries-key.js';
 /** In these commands the key follows a subcommand. */
 const WITH_SUBCOMMAND = /^(memory|object|xgroup|xinfo)$/i;
 
-const prefixedClients: WeakSet<Client> = new WeakSet();
+const prefixes: WeakMap<Client, string> = new WeakMap();
 
 /** The same client with some other methods. */
 export function withMethods(client: Client, methods: Partial<Client>): Client {
@@ -48,10 +48,15 @@ export function withPrefixedRelay(client: Client, keyPrefix: string): Client {
     },
     relayChange: (key, ...rest) => client.relayChange(stored(key), ...rest),
   });
-  prefixedClients.add(prefixed);
+  prefixes.set(prefixed, byteText(prefix));
   return prefixed;
 }
 
 export function hasKeyPrefix(client: Client): boolean {
-  return prefixedClients.has(client);
+  return prefixes.has(client);
+}
+
+/** With one character for each byte; empty for none. */
+export function keyPrefixOfClient(client: Client): string {
+  return prefixes.get(client) ?? '';
 }

@@ -1,5 +1,6 @@
 import { keyPrefixOf } from '@memdb/protocol';
 import { BackupContents } from '../../backup/contents/backup-contents.js';
+import type { KeyCounts } from '../../backup/contents/key-counter.js';
 import { RestorePart } from '../../backup/contents/restore-part.js';
 import type { History } from '../../backup/history/history.js';
 import { type ReadOptions, withLocalBackup } from '../../backup/history/read-restore-point.js';
@@ -10,8 +11,8 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliContext } from '../context/cli-context.js';
 import { byteProgress, readOptionsOf, requireApplication, type SourceOptions, timeText } from './backup-target.js';
 
-/** The keys of a space, or why a restore point shows none. */
-type Finding = number | 'absent' | 'unknown';
+/** What a space has, or why a restore point shows nothing. */
+type Finding = Pick<KeyCounts, 'keys' | 'extras'> | 'absent' | 'unknown';
 
 /** These concern one restore point, and not the others. */
 const ERRORS_OF_ONE = ['no-restore-point', 'wrong-identity'];
@@ -36,7 +37,7 @@ export async function listSpace(
   const idWidth = Math.max(2, `${points.at(-1)?.id}`.length);
   const rows = [];
   for (const point of points.toReversed()) {
-    const keys =
+    const finding =
       'damage' in point ? unknown(point.damage, context) : await keysIn(history, point, part, reading, context);
     if ('damage' in point) continue;
     if (rows.length === 0 && !report.json)
@@ -46,10 +47,12 @@ export async function listSpace(
       id: point.id,
       completed: point.completed,
       side,
-      found: keys === 'unknown' ? null : keys !== 'absent',
+      found: finding === 'unknown' ? null : finding !== 'absent',
     };
-    rows.push({ ...row, keys: keys === 'unknown' ? null : keys === 'absent' ? 0 : keys });
-    const text = `${`${point.id}`.padEnd(idWidth)}  ${timeText(point)}  ${keys}${side === 'old' ? ' (old side)' : ''}`;
+    const counts = typeof finding === 'string' ? undefined : finding;
+    rows.push({ ...row, keys: finding === 'unknown' ? null : (counts?.keys ?? 0), ...counts?.extras.document() });
+    const shown = counts ? [counts.keys, ...counts.extras.clauses('besides')].join(', and ') : finding;
+    const text = `${`${point.id}`.padEnd(idWidth)}  ${timeText(point)}  ${shown}${side === 'old' ? ' (old side)' : ''}`;
     if (!report.json) report.line(null, text);
   }
   if (context.exitCode !== ExitCode.failed && !rows.some(({ found }) => found)) {
@@ -82,7 +85,7 @@ async function keysIn(
       reading,
       async (backup) => new BackupContents(backup, options),
     );
-    if (counts.torn === 0 && logs.damage?.lossIn(0) === undefined) return counts.spaces === 0 ? 'absent' : counts.keys;
+    if (counts.torn === 0 && logs.damage?.lossIn(0) === undefined) return counts.spaces === 0 ? 'absent' : counts;
     return unknown(`restore point ${point.id} is damaged; --verify --at ${point.id} says how`, context);
   } catch (error) {
     if (error instanceof CliError && ERRORS_OF_ONE.includes(error.code)) return unknown(error.message, context);

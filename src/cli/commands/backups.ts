@@ -204,7 +204,7 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
     reading,
     async (backup) => new BackupContents(backup, counting),
   );
-  const { keys, databases, mainStores, counters, torn } = contents.counts;
+  const { keys, databases, mainStores, counters, torn, extras } = contents.counts;
   const applications = contents.logs.topology?.applications?.all;
   for (const key of contents.torn) report.note(`memdb: in a restore, ${describeTorn(key, applications)}`);
   const { damage } = contents.logs;
@@ -231,9 +231,10 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
       keys: databases,
       mainStores,
       counters,
+      ...extras.document(),
       torn,
     },
-    `${head} is ${isWhole ? 'sound' : 'not whole'}: ${counts}\n`,
+    `${head} is ${isWhole ? 'sound' : 'not whole'}: ${[counts, ...extras.clauses('in spaces')].join('; ')}\n`,
   );
 }
 

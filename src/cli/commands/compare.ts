@@ -6,8 +6,10 @@ import { placeOf } from '../../migrate/key-address.js';
 import { countWithNoun } from '../../migrate/omissions.js';
 import { Selection } from '../../migrate/selection.js';
 import { RedisSource } from '../../migrate/source/redis-source.js';
+import { type Contents, contentsText, ExtraCounts } from '../../migrate/space-extras.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
+import { keyPrefixOfClient } from '../cluster/client-views.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
 import { hasKeys } from '../cluster/other-places.js';
 import { Place } from '../cluster/place.js';
@@ -85,24 +87,26 @@ export function registerCompare(program: Command, context: CliContext): void {
             report.listItem({ ...document, ...fields, difference, changing: isChanging }, text);
           },
         };
-        const keys = await (source === undefined
+        const compared: Contents = await (source === undefined
           ? compareFile(
               comparing,
               readFile(io.readChunks(path), {
                 path,
                 encoding: options.encoding,
                 nowMs,
+                keyPrefix: keyPrefixOfClient(client),
                 selection,
                 reread: io.isFile(path) ? () => io.readChunks(path) : undefined,
                 onNote: (text) => report.note(`memdb: ${text}`),
               }),
             )
-          : compareKeys({ ...comparing, source }));
-        report.endList({ count, changing, keys, complete: true });
+          : compareKeys({ ...comparing, source }).then((keys) => ({ keys })));
+        const extras = new ExtraCounts().add(compared).document();
+        report.endList({ count, changing, keys: compared.keys, ...extras, complete: true });
         const advice =
           changing === 0 ? '' : `; ${changing} kept changing, so compare again when the writers stand still`;
         const found = count === 0 ? 'no difference' : countWithNoun(count, 'difference');
-        report.result({}, `${countWithNoun(keys, 'key')} of the source compared: ${found}${advice}\n`);
+        report.result({}, `${contentsText(compared, '0 keys')} of the source compared: ${found}${advice}\n`);
         if (count > 0) context.exitCode = ExitCode.notFound;
       });
     },

@@ -1,6 +1,7 @@
-import { checkDeletedParts, deleteKey, deleteKeys } from '@memdb/client/tools';
+import { checkDeletedParts, deleteKey, deleteKeys, type KeyPage } from '@memdb/client/tools';
 import { byteText } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { contentsText, ExtraCounts } from '../../migrate/space-extras.js';
 import { withRetries } from '../../migrate/target/attempt.js';
 import { keyPages } from '../../migrate/target/scan-database.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -62,8 +63,10 @@ class Tally {
   names = 0;
   spaces = 0;
   keysInSpaces = 0;
+  readonly extras: ExtraCounts = new ExtraCounts();
 
-  add(names: number, spaceSizes: readonly number[] = []): void {
+  add(names: number, { spaceSizes = [], jobs, receipts }: KeyPage): void {
+    this.extras.add({ jobs, receipts });
     this.names += names;
     this.spaces += spaceSizes.length;
     for (const size of spaceSizes) this.keysInSpaces += size;
@@ -75,7 +78,8 @@ class Tally {
       `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
     const keys = say(this.names - this.spaces, 'key');
     if (this.spaces === 0) return keys;
-    const spaces = `${say(this.spaces, 'space')} with ${say(this.keysInSpaces, 'key')}`;
+    const extras = this.extras.total === 0 ? '' : `, ${contentsText(this.extras)}`;
+    const spaces = `${say(this.spaces, 'space')} with ${say(this.keysInSpaces, 'key')}${extras}`;
     return this.names === this.spaces ? spaces : `${keys} and ${spaces}`;
   }
 }
@@ -90,15 +94,24 @@ async function deletePrefix(place: Place, prefix: string, options: DeleteOptions
     `${text}${spaces === 0 ? '' : ','} with the prefix ${JSON.stringify(prefix)} in ${place.text}`;
   const checkKey = checkDeletedParts({ prefix: byteText(Buffer.from(prefix)), ends: [] });
   const [counted, deleted] = [new Tally(), new Tally()];
-  for await (const { names, spaceSizes } of pages()) {
-    for (const name of names) checkKey?.(byteText(name));
-    counted.add(names.length, spaceSizes);
+  for await (const page of pages()) {
+    for (const name of page.names) checkKey?.(byteText(name));
+    counted.add(page.names.length, page);
     progress(`counted ${counted.text} so far`);
   }
   const elsewhere = (counted.names === 0 || place.isMainStore) && (await noteKeysElsewhere(context, place, prefix));
-  const report = ({ spaces, keysInSpaces }: Tally, text: string): void =>
+  const report = ({ spaces, keysInSpaces, extras: { jobs, receipts } }: Tally, text: string): void =>
     context.report.result(
-      { prefix, database, counted: counted.names, deleted: deleted.names, spaces, keysInSpaces, ...elsewhere },
+      {
+        prefix,
+        database,
+        counted: counted.names,
+        deleted: deleted.names,
+        spaces,
+        keysInSpaces,
+        ...(jobs + receipts > 0 && { jobs, receipts }),
+        ...elsewhere,
+      },
       `${text}\n`,
     );
   if (dryRun || counted.names === 0) return report(counted, `${describe(counted)}; nothing was deleted`);
@@ -106,8 +119,9 @@ async function deletePrefix(place: Place, prefix: string, options: DeleteOptions
   context.mayWrite = true;
   context.partlyDone = 'Some of the keys may be deleted; run the command again for the others.';
   let listed = 0;
-  for await (const { names, spaceSizes } of pages()) {
-    deleted.add(await withRetries(() => deleteKeys(client, place, names, callOptions(options))), spaceSizes);
+  for await (const page of pages()) {
+    const { names } = page;
+    deleted.add(await withRetries(() => deleteKeys(client, place, names, callOptions(options))), page);
     listed += names.length;
     progress(`deleted ${deleted.text}, of ${counted.text}`);
   }

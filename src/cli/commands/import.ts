@@ -10,6 +10,7 @@ import type { Origin } from '../../migrate/origin.js';
 import { Selection } from '../../migrate/selection.js';
 import { SourceError } from '../../migrate/source/redis-connection.js';
 import { RedisSource, type RedisSourceOptions } from '../../migrate/source/redis-source.js';
+import { heldJobsNote } from '../../migrate/space-extras.js';
 import { type ImportResult, importEntries } from '../../migrate/target/import-entries.js';
 import { ImportRoom } from '../../migrate/target/import-room.js';
 import { raiseStamps } from '../../migrate/target/raise-stamps.js';
@@ -20,6 +21,7 @@ import { CLIENT_COUNTER_MAX } from '../../model/lamport-clock.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { readClusterClock } from '../../provisioning/node-statuses.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { keyPrefixOfClient } from '../cluster/client-views.js';
 import { addDataOptions, withClient } from '../cluster/connection.js';
 import { Place } from '../cluster/place.js';
 import { callOfCluster } from '../cluster/server-call.js';
@@ -71,13 +73,13 @@ export function registerImport(program: Command, context: CliContext): void {
       new Option('--if-absent', 'keys and counters that have a value stay as they are').conflicts(['follow', 'mirror']),
     )
     .addOption(
-      new Option('--merge-spaces', 'an existing space keeps the keys that the file lacks').conflicts([
+      new Option('--merge-spaces', 'an existing space keeps the keys and jobs that the file lacks').conflicts([
         'from',
         'mirror',
       ]),
     )
     .addOption(
-      new Option('--replace-spaces', 'an existing space loses the keys that the file lacks').conflicts([
+      new Option('--replace-spaces', 'an existing space loses the keys and jobs that the file lacks').conflicts([
         'from',
         'mergeSpaces',
         'ifAbsent',
@@ -97,11 +99,13 @@ export function registerImport(program: Command, context: CliContext): void {
       const chosen = server?.selection ?? new Selection({ ...options, source: options.fromDatabase });
       const path = file ?? '-';
       let nowMs = (): number => io.nowMs();
+      let keyPrefix = '';
       const entriesOfFile = (selection: Selection, hooks?: FileHooks): AsyncIterable<EntryOrRejection> =>
         readFile(io.readChunks(path), {
           path,
           encoding: options.encoding,
           nowMs,
+          keyPrefix,
           selection,
           reread: io.isFile(path) ? () => io.readChunks(path) : undefined,
           needsEntries: options.mirror === true,
@@ -110,7 +114,8 @@ export function registerImport(program: Command, context: CliContext): void {
       const onNote = (text: string): void => report.note(`memdb: ${text}`);
       if (options.dryRun) {
         const { runDryRun } = await import('./import-dry-run.js');
-        return runDryRun(context, { ...options, ...rulesOf(options) }, (range, application) => {
+        return runDryRun(context, { ...options, ...rulesOf(options) }, (range, application, prefix) => {
+          keyPrefix = prefix;
           const selection = chosen.within(range, application);
           return server === undefined
             ? { selection, lines: entriesOfFile(selection, { onNote }) }
@@ -123,6 +128,7 @@ export function registerImport(program: Command, context: CliContext): void {
         const timeoutMs = options.timeout ?? TIMEOUT_MS;
         // The times of a server's keys are already on this machine's clock.
         if (server === undefined) nowMs = await readClusterClock(client, { timeoutMs, nowMs });
+        keyPrefix = keyPrefixOfClient(client);
         const place = await Place.of(client);
         const selection = chosen.within(place.range, place.application);
         const redis = server && { ...server, selection };
@@ -223,7 +229,8 @@ async function* entriesOf(redis: RedisSourceOptions): AsyncGenerator<EntryOrReje
 }
 
 function mirrorQuestion({ targets, prefix, hasAllDatabases }: Selection, { app, space }: ImportOptions): string {
-  if (space !== undefined) return `Make the space ${JSON.stringify(space)} equal to that of the source?`;
+  if (space !== undefined)
+    return `Make the space ${JSON.stringify(space)} equal to that of the source, also in its jobs?`;
   const databases =
     targets.length === 1
       ? `database ${targets[0]}`
@@ -233,7 +240,7 @@ function mirrorQuestion({ targets, prefix, hasAllDatabases }: Selection, { app, 
   const stores = hasAllDatabases
     ? `${app}'s main store and Redis store, or from the one that the source holds,`
     : `${databases} of ${app}'s Redis store`;
-  return `Remove from ${app === undefined ? databases : stores} ${keys} that the source does not have?`;
+  return `Remove from ${app === undefined ? databases : stores} ${keys} that the source does not have, and likewise the jobs, receipts and indexes of spaces?`;
 }
 
 /** False also if a restricted key may not look. */
@@ -274,8 +281,13 @@ async function copy(
     omissions,
     onProgress: (stored) => showProgress(`${stored} so far`),
   });
-  const { libraries, spaces, keysInSpaces, removed: replaced, ...counts } = result;
-  const removed = replaced + (mirror?.isComplete ? await mirror.removeOthers(selection) : 0);
+  const { libraries, spaces, keysInSpaces, extras, removed: replaced, ...counts } = result;
+  let removed = replaced;
+  if (mirror?.isComplete)
+    await mirror.removeOthers(selection, (contents) => {
+      removed += contents.keys ?? 0;
+      extras.removed.add(contents);
+    });
   const removes = mirror !== undefined || options.replaceSpaces === true;
   const isHeldBack = mirror?.isComplete === false && removed === 0;
   const removal = isHeldBack ? 'none removed, since the source was not read completely' : `${removed} removed`;
@@ -283,6 +295,8 @@ async function copy(
     {
       ...counts,
       ...(spaces > 0 && { spaces, keysInSpaces }),
+      ...{ ...extras.stored.document(), ...extras.kept.document('Kept'), ...extras.removed.document('Removed') },
+      ...(extras.stored.jobs > 0 && { jobsHeld: extras.stored.held }),
       ...(libraries > 0 && { libraries }),
       ...(mirror && { unchanged: mirror.unchanged }),
       ...(removes && { removed }),
@@ -291,14 +305,16 @@ async function copy(
     importResultText(result, [
       ...(mirror ? [`${mirror.unchanged} unchanged`] : []),
       ...(removes ? [removal] : []),
+      ...extras.removed.clauses('removed'),
       ...omissions.clauses,
     ]),
   );
+  for (const note of heldJobsNote(extras.stored, 'export', options.app)) report.note(note);
   if (!omissions.hasAllKeys(options.skipOtherTypes === true)) context.exitCode = ExitCode.failed;
 }
 
 function importResultText(result: ImportResult, more: readonly string[]): string {
-  const { keys, keysInSpaces, spaces, counters, libraries, kept, expired } = result;
+  const { keys, keysInSpaces, spaces, counters, libraries, kept, expired, extras } = result;
   const inSpaces = spaces === 0 ? '' : ` (${countWithNoun(keysInSpaces, 'key')} in ${countWithNoun(spaces, 'space')})`;
   const stored = [
     countWithNoun(keys, 'key'),
@@ -306,7 +322,9 @@ function importResultText(result: ImportResult, more: readonly string[]): string
     ...(libraries === 0 ? [] : [countWithNoun(libraries, 'function library', 'function libraries')]),
   ];
   const rest = [
+    ...extras.stored.clauses('stored'),
     ...(kept === 0 ? [] : [`${kept} existed and ${kept === 1 ? 'stays as it is' : 'stay as they are'}`]),
+    ...extras.kept.clauses('existed already'),
     ...(expired === 0 ? [] : [`${expired} had expired`]),
   ];
   return `${[`${stored.join(' and ')} stored${inSpaces}`, ...rest, ...more].join('; ')}\n`;

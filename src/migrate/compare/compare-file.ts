@@ -5,12 +5,13 @@ import { sides } from '../codecs/differences.js';
 import type { EntryOrRejection } from '../entry.js';
 import { addressOfId, idOf, type KeyAddress } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
+import { type Contents, ExtraCounts } from '../space-extras.js';
 import { COUNTERS_IN_FLIGHT } from '../target/counter-writer.js';
-import { hasEnded } from '../target/empty-spaces.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { pagesOfDatabase } from '../target/scan-database.js';
 import { readCounter } from '../target/set-counter.js';
-import { besideStored, keyEntryOf } from '../target/whole-keys.js';
+import { hasEnded } from '../target/space-formats.js';
+import { besideStored, keyEntryOf, readWholeKeys } from '../target/whole-keys.js';
 import {
   addressOfLine,
   type CompareOptions,
@@ -25,13 +26,14 @@ const EQUAL: readonly Difference[] = [];
 
 /**
  * Compares the cluster with what an import of these lines would store. A file does not change, so it looks at each key
- * once. Returns the number of keys, with those in spaces.
+ * once. Returns the number of keys, with those in spaces, and of extras.
  */
-export async function compareFile(options: FileOptions, lines: AsyncIterable<EntryOrRejection>): Promise<number> {
+export async function compareFile(options: FileOptions, lines: AsyncIterable<EntryOrRejection>): Promise<Contents> {
   const { client, selection, timeoutMs, onDifference } = options;
   // Of several lines for one key the last counts, so differences are reported at the end.
   const differences = new KeyMap<readonly Difference[]>();
   const spaceSizes = new KeyMap<number>();
+  const extras = new KeyMap<ExtraCounts>();
   let keys = 0;
   const counters = new Map<string, CounterParts>();
   for await (const [line, stored] of besideStored(options, lines)) {
@@ -48,6 +50,8 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
       if (size !== 1 || before !== 0) spaceSizes.set(id, size);
       differences.set(id, found.length === 0 ? EQUAL : found);
       keys += size - before;
+      if (entry?.kind === 'space' && entry.extras.length > 0) extras.set(id, ExtraCounts.of(entry.extras));
+      else extras.delete(id);
       options.onProgress(keys);
     } else if ('reason' in line) onDifference(line.place, line.reason, false);
     else if ('entry' in line && line.entry.kind === 'library') await compareLibrary(options, line.entry.code);
@@ -59,14 +63,20 @@ export async function compareFile(options: FileOptions, lines: AsyncIterable<Ent
   for (const [, found] of differences) for (const [subject, text] of found) onDifference(subject, text, false);
   const isInSource = (address: KeyAddress): boolean => differences.get(idOf(address)) !== undefined;
   for await (const address of surplusKeys(options, selection, selection.targets, isInSource)) {
-    const { key: space, spaceKeys } = address;
-    if (!spaceKeys) onDifference(spaceKeys === undefined ? address : { space }, 'only in MemDB', false);
+    const { key: space, size } = address;
+    if (size === undefined) onDifference(address, 'only in MemDB', false);
+    else if (size.jobs + size.receipts + size.indexes > 0) {
+      for await (const [, stored] of readWholeKeys(options, [address]))
+        for (const [subject, text] of differencesOfLine(address, undefined, stored)) onDifference(subject, text, false);
+    } else if (size.keys === 0) onDifference({ space }, 'only in MemDB', false);
     else
       for await (const names of pagesOfDatabase(client, { database: 0, space }, '', timeoutMs))
         for (const key of names) onDifference({ space, key }, 'only in MemDB', false);
   }
   await compareCounters(options, counters);
-  return keys;
+  const counts = new ExtraCounts();
+  for (const [, ofSpace] of extras) counts.add(ofSpace);
+  return { keys, jobs: counts.jobs, receipts: counts.receipts, indexes: counts.indexes };
 }
 
 async function compareCounters(

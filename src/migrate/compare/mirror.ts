@@ -6,15 +6,16 @@ import { beginsKey, type EntryOrRejection, type KeyEntry, type SpacePart } from 
 import { idOf, type KeyAddress, placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import type { Selection } from '../selection.js';
+import type { Contents } from '../space-extras.js';
 import { partsOfSpace } from '../space-part.js';
 import { withRetries } from '../target/attempt.js';
-import { hasEnded } from '../target/empty-spaces.js';
 import { surplusKeys } from '../target/held-locks.js';
 import { CollectionError } from '../target/key-commands.js';
 import type { ReadOptions } from '../target/read-options.js';
+import { hasEnded } from '../target/space-formats.js';
 import { besideStored, keyEntryOf, type StoredKey } from '../target/whole-keys.js';
 import { HeldParts } from './held-parts.js';
-import { isUnchanged, keysByName, outerDifference } from './key-difference.js';
+import { differencesOfExtras, extrasById, isUnchanged, keysByName, outerDifference } from './key-difference.js';
 
 const DELETIONS_PER_REQUEST = 256;
 
@@ -27,7 +28,7 @@ export class Mirror {
   readonly #options: ReadOptions;
   /** The keys that the source has. */
   readonly #seen: KeyMap<true> = new KeyMap();
-  /** The spaces whose write would remove keys. Like any removal, that waits until the whole source is read. */
+  /** The spaces whose write would remove keys or extras. Like any removal, that waits until the whole source is read. */
   readonly #held: HeldParts;
   /** False until the source was read to its end, and if a key of it is unknown. */
   isComplete = false;
@@ -68,14 +69,20 @@ export class Mirror {
     const others = keysByName(stored);
     const unchangedKeys = space.entries.filter((entry) => isUnchanged(entry, others.get(byteText(entry.key)))).length;
     const shared = space.entries.filter(({ key }) => others.has(byteText(key))).length;
-    const removes = !isKnown || others.size > shared || (stored !== undefined && stored.kind !== 'space');
+    const extras = extrasById(space);
+    const losesExtras = extrasById(stored)
+      .keys()
+      .some((id) => !extras.has(id));
+    const removes =
+      !isKnown || others.size > shared || losesExtras || (stored !== undefined && stored.kind !== 'space');
     if (!removes) this.unchanged += unchangedKeys;
-    if (!removes && unchangedKeys === space.entries.length && outerDifference(space, stored) === undefined) {
+    const hasSameKeys = !removes && unchangedKeys === space.entries.length;
+    if (hasSameKeys && (outerDifference(space, stored) ?? differencesOfExtras(space, stored)[0]) === undefined) {
       // The keys that have expired are still to be counted.
-      if (space.expiredKeys) yield { place, entry: { ...space, expiresAtMs: undefined, entries: [] } };
+      if (space.expiredKeys) yield { place, entry: { ...space, expiresAtMs: undefined, entries: [], extras: [] } };
       return;
     }
-    for (const part of partsOfSpace(space, space.entries.flatMap(inParts))) {
+    for (const part of partsOfSpace(space, space.entries.flatMap(inParts), space.extras)) {
       const line = { place, entry: { ...part, unchangedKeys } };
       if (removes) this.#held.add(line);
       else yield line;
@@ -93,36 +100,32 @@ export class Mirror {
     let keys = 0;
     for (const { place, entry } of this.#held) {
       keys = (entry.number === 1 ? 0 : keys) + entry.entries.filter(beginsKey).length;
-      const reason = `the space ${showValue(entry.key)} is not stored: that would remove keys, and the source was not read completely`;
+      const reason = `the space ${showValue(entry.key)} is not stored: that would remove keys, jobs or indexes, and the source was not read completely`;
       if (!entry.hasMore) yield { place, reason, keys };
     }
   }
 
-  /** The number of keys that `removeOthers` would remove. */
-  async countOthers(selection: Selection): Promise<number> {
-    let count = 0;
-    for await (const { spaceKeys = 1 } of this.#others(selection)) count += spaceKeys;
-    return count;
+  /** Tells `onRemoved` what `removeOthers` would remove. */
+  async countOthers(selection: Selection, onRemoved: (contents: Contents) => void): Promise<void> {
+    for await (const { size } of this.#others(selection)) onRemoved(size ?? { keys: 1 });
   }
 
-  /** Deletes the chosen keys that the source lacks, and returns their number. The source must be complete. */
-  async removeOthers(selection: Selection): Promise<number> {
+  /** Deletes the chosen keys and spaces that the source lacks, and tells `onRemoved`. The source must be complete. */
+  async removeOthers(selection: Selection, onRemoved: (contents: Contents) => void): Promise<void> {
     const { client, timeoutMs } = this.#options;
-    let removed = 0;
     const waiting = new Map<number, Uint8Array[]>();
     const remove = async (database: number, names: Uint8Array[]): Promise<void> => {
-      removed += await withRetries(() => deleteKeys(client, database, names, { timeoutMs }));
+      onRemoved({ keys: await withRetries(() => deleteKeys(client, database, names, { timeoutMs })) });
       names.length = 0;
     };
     for await (const address of this.#others(selection)) {
       const { database, name } = placeOf(address);
       // The deletion counts a space as one key.
-      removed += (address.spaceKeys ?? 1) - 1;
+      if (address.size !== undefined) onRemoved({ ...address.size, keys: address.size.keys - 1 });
       const names = waiting.getOrInsert(database, []);
       if (names.push(name) === DELETIONS_PER_REQUEST) await remove(database, names);
     }
     for (const [database, names] of waiting) await remove(database, names);
-    return removed;
   }
 
   #others(selection: Selection): ReturnType<typeof surplusKeys> {

@@ -16,6 +16,8 @@ export interface FileOptions {
   readonly nowMs: () => number;
   /** Reads the file once more; undefined for a pipe. */
   readonly reread?: (() => AsyncIterable<Uint8Array>) | undefined;
+  /** That of the client, with one character for each byte. The names of queues get it. */
+  readonly keyPrefix?: string;
   /** Default: all entries. */
   readonly selection?: Selection;
   /** Text without any entry is an error, since that is what a failed program before a pipe leaves. */
@@ -40,13 +42,13 @@ export async function* readFile(
   chunks: AsyncIterable<Uint8Array>,
   options: FileOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  const { path, encoding, nowMs, reread, selection = new Selection({}) } = options;
+  const { path, encoding, nowMs, reread, keyPrefix = '', selection = new Selection({}) } = options;
   const { isRdb, bytes } = await recognizeFormat(chunks, path);
   if (isRdb) await options.beforeRdb?.();
   const again = reread && (() => readTextFile(reread(), { path, encoding, nowMs }));
   yield* isRdb
     ? readRdbFile(bytes, path, selection)
-    : selection.select(withSpacesJoined(readTextFile(bytes, options), nowMs, again));
+    : selection.select(withSpacesJoined(readTextFile(bytes, options), nowMs, again, keyPrefix));
   selection.requireSource(nameOfFile(path));
 }
 

@@ -1,4 +1,5 @@
 import { byteText, parseExpiresAtMs } from '@memdb/protocol';
+import { isOutdated } from '../../collections/spaces/space-jobs.js';
 import { PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import type { DatabaseRange } from '../../model/database-range.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -20,20 +21,22 @@ import { placeOf } from '../key-address.js';
 import { KeyMap } from '../key-map.js';
 import { SpaceBuilder } from '../space-part.js';
 import { entryToJson } from './entry-json.js';
+import { extraFromFields, extraToJson, withKeyPrefix } from './extra-lines.js';
 
 /** The lines of a space: how an export writes them, what each one means, and how an import joins them. */
 
 export const SPACE_FIELD_NAMES: readonly string[] = ['space', 'spacebase64', 'spaceexpiresat'];
 
-/** A line for each key of a space. The first line of the space has its expiry, and for an empty space nothing else. */
-export function spaceToJson({ key, entries, number, expiresAtMs }: SpacePart, range: DatabaseRange): JsonObject[] {
+/** A line for each key and extra of a space. The first line of the space has its expiry, and for an empty space nothing else. */
+export function spaceToJson(part: SpacePart, range: DatabaseRange, keyPrefix: string): JsonObject[] {
+  const { key, entries, extras, number, expiresAtMs } = part;
   const space = { ...(!range.isAll && { store: 'main' }), ...bytesField('space', key) };
   const expiry = number === 1 && expiresAtMs !== undefined && { spaceExpiresAt: new Date(expiresAtMs).toISOString() };
-  if (entries.length === 0) return [{ ...space, ...expiry }];
-  return entries.map((entry, at) => ({ ...space, ...(at === 0 && expiry), ...entryToJson(entry) }));
+  const lines = [...entries.map((entry) => entryToJson(entry)), ...extras.map((one) => extraToJson(one, keyPrefix))];
+  return (lines.length === 0 ? [{}] : lines).map((line, at) => ({ ...space, ...(at === 0 && expiry), ...line }));
 }
 
-/** Makes a space with the one key of a line, or with only its expiry. Returns an error message if the fields are invalid. */
+/** Makes a space with the one key or extra of a line, or with only its expiry. Returns an error message if the fields are invalid. */
 export function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: number): SpacePart | string {
   if (fields.has('space') === fields.has('spacebase64')) return 'it needs either space or spaceBase64';
   const key = bytesOfField(fields, 'space');
@@ -52,9 +55,20 @@ export function spaceFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   if (isCounter(fields)) return 'a space has no counters';
   const own = [...fields].filter(([name]) => !SPACE_FIELD_NAMES.includes(name) && name !== 'store');
   const mark = store === 'main' && { isOfMainStore: true as const };
-  const space = { kind: 'space', key, expiresAtMs, ...mark, entries: [], number: 1, hasMore: false } as const;
+  const space = {
+    kind: 'space',
+    key,
+    expiresAtMs,
+    ...mark,
+    entries: [],
+    extras: [],
+    number: 1,
+    hasMore: false,
+  } as const;
   // A row of a table has a value even if its cell is empty.
   if (expiresAtMs !== undefined && own.every(([name, text]) => name.startsWith('value') && text === '')) return space;
+  const extra = extraFromFields(new Map(own));
+  if (extra !== undefined) return typeof extra === 'string' ? extra : { ...space, extras: [extra] };
   // The keys of a space may have the names of those of an atomic database.
   const inner = entryFromFields(new Map([...own, ['database', `${PARTITIONED_DATABASES}`]]), nowMs);
   if (typeof inner === 'string') return inner;
@@ -80,11 +94,19 @@ class OpenSpace {
   }
 
   /** Takes a line, and returns the part that it has filled. */
-  add({ expiresAtMs, entries }: SpacePart, place: string, nowMs: number): EntryOrRejection[] {
+  add(
+    { expiresAtMs, entries, extras }: SpacePart,
+    place: string,
+    nowMs: number,
+    keyPrefix: string,
+  ): EntryOrRejection[] {
     const { head } = this.#builder;
     if (head.expiresAtMs === undefined) this.#builder.head = { ...head, expiresAtMs };
     else if ((expiresAtMs ?? head.expiresAtMs) !== head.expiresAtMs)
       this.problem ??= `${place} has another spaceExpiresAt than an earlier line`;
+    const [extra] = extras;
+    if (extra !== undefined && this.problem === undefined && !(extra.kind === 'receipt' && isOutdated(extra, nowMs)))
+      return this.#lineOf(this.#builder.add(withKeyPrefix(extra, keyPrefix)));
     return entries.flatMap((entry) => this.#addKey(entry, place, nowMs));
   }
 
@@ -149,7 +171,7 @@ async function findSplitSpaces(lines: AsyncIterable<EntryOrRejection>): Promise<
 const APART = 'its lines must follow each other, so sort them by space';
 
 /**
- * Joins the lines of each space, which have one key each, into parts. A space gets no last part if its lines lie apart, or if a line that
+ * Joins the lines of each space, which have one key or extra each, into parts, and gives queues `keyPrefix`. A space gets no last part if its lines lie apart, or if a line that
  * touches them is rejected, since that may be one of them. To find the former in time, the first space makes it `reread` all lines.
  * Without that it throws CliError when it meets one.
  */
@@ -157,6 +179,7 @@ export async function* withSpacesJoined(
   lines: AsyncIterable<EntryOrRejection>,
   nowMs: () => number,
   reread: (() => AsyncIterable<EntryOrRejection>) | undefined,
+  keyPrefix: string,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
   const runs = new Runs();
   let split: KeyMap<true> | undefined;
@@ -186,7 +209,7 @@ export async function* withSpacesJoined(
         open = new OpenSpace(entry, place);
         open.problem = split?.get(runs.id as string) ? APART : doubt;
       }
-      yield* open.add(entry, place, nowMs());
+      yield* open.add(entry, place, nowMs(), keyPrefix);
     }
     doubt = undefined;
   }

@@ -7,6 +7,7 @@ import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import { bytesOfEntry, type StoreEntry, type WholeCounter } from '../entry.js';
 import { idOf, type KeyAddress } from '../key-address.js';
 import { KeyHasher } from '../key-hasher.js';
+import { bytesOfExtra } from '../space-extras.js';
 
 /** What a node needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 40;
@@ -17,6 +18,8 @@ const COLLECTION_OVERHEAD_BYTES = 120;
 const COUNTED_COLLECTION_BYTES = 76;
 /** What a space takes for each key, beside its name and value. */
 const INNER_KEY_OVERHEAD_BYTES = 12;
+/** What a job or a receipt takes beside its text. */
+const EXTRA_OVERHEAD_BYTES = { job: 48, receipt: 8 } as const;
 const REGISTER_OVERHEAD_BYTES = 108;
 const REGISTER_PART_BYTES = 16;
 const SAMPLES_MAX = 2048;
@@ -73,6 +76,11 @@ function contentSizeOf(entry: StoreEntry): { counted: number; stored: number } {
     const ofKey = (inner.expiresAtMs === undefined ? 1 : 2) * (inner.key.length + INNER_KEY_OVERHEAD_BYTES);
     size.counted += ofKey + counted;
     size.stored += ofKey + stored;
+  }
+  for (const extra of entry.extras) {
+    const bytes = extra.kind === 'index' ? extra.bytes : bytesOfExtra(extra) + EXTRA_OVERHEAD_BYTES[extra.kind];
+    size.counted += bytes - (extra.kind === 'job' ? extra.queue.length + extra.error.length : 0);
+    size.stored += bytes;
   }
   return size;
 }

@@ -2,7 +2,7 @@ import { decodeLockLine, isTicketId } from '@memdb/protocol';
 import type { KeyAddress } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import { CollectionError } from './key-commands.js';
-import { peekKeys } from './peek-key.js';
+import { peekKeys, type SpaceSize } from './peek-key.js';
 import type { ReadKey } from './read-key.js';
 import type { ReadOptions } from './read-options.js';
 import { scanSelection } from './scan-database.js';
@@ -26,14 +26,14 @@ export async function* surplusKeys(
   selection: Selection,
   databases: readonly number[],
   isInSource: (address: KeyAddress) => boolean,
-): AsyncGenerator<KeyAddress & { readonly spaceKeys?: number }, void, undefined> {
+): AsyncGenerator<KeyAddress & { readonly size?: SpaceSize }, void, undefined> {
   async function* others(): AsyncGenerator<KeyAddress, void, undefined> {
     for await (const address of scanSelection(options.client, selection, options.timeoutMs, databases))
       if (!isInSource(address)) yield address;
   }
   for await (const [address, found] of peekKeys(options, others())) {
     const isLock = selection.application !== undefined && found?.kind === 'key' && isHeldLock(found);
-    if (found?.kind === 'size') yield { ...address, spaceKeys: found.keys };
+    if (found?.kind === 'size') yield { ...address, size: found };
     else if (found !== undefined && !isLock) yield address;
   }
 }

@@ -7,12 +7,16 @@ import { KeyCommands, orThrow } from './key-commands.js';
 import { readInOrder } from './read-in-order.js';
 import { readString } from './read-key.js';
 import type { ReadOptions } from './read-options.js';
+import { hasExtras } from './space-formats.js';
 
 /** Tells the spaces of a main store from its other keys, without reading their contents. */
 
 export interface SpaceSize {
   readonly kind: 'size';
   readonly keys: number;
+  readonly jobs: number;
+  readonly receipts: number;
+  readonly indexes: number;
   readonly expiresAtMs: number | undefined;
 }
 
@@ -29,9 +33,18 @@ export async function peekKey(
   const plain = await readString(client, key, timeoutMs);
   if (plain !== 'collection') return plain;
   try {
-    const [size] = orThrow(await new KeyCommands(client, timeoutMs, 'space').query(key, [[SpaceCommand.size]]));
-    const [keys, , expiresAtMs] = listOf(size).map(Number);
-    return keys + expiresAtMs === 0 ? undefined : { kind: 'size', keys, expiresAtMs: expiresAtMs || undefined };
+    const commands = [[SpaceCommand.size], ...(hasExtras({ client }) ? [[SpaceCommand.indexes]] : [])];
+    const [size, indexes] = orThrow(await new KeyCommands(client, timeoutMs, 'space').query(key, commands));
+    const [keys, , expiresAtMs, jobs = 0, receipts = 0] = listOf(size).map(Number);
+    if (keys + expiresAtMs + jobs + receipts === 0) return undefined;
+    return {
+      kind: 'size',
+      keys,
+      jobs,
+      receipts,
+      indexes: listOf(indexes).length,
+      expiresAtMs: expiresAtMs || undefined,
+    };
   } catch (error) {
     if (error instanceof MemDbError && error.code === 'wrong-type') return OTHER;
     throw error;

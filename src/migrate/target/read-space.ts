@@ -4,10 +4,10 @@ import type { SpacePart } from '../entry.js';
 import type { OpenedCollection } from '../read-collection.js';
 import { hasAllPages, hasDueKeys, partsOfSpaceRoot, type RootRecord, spaceBytesOf } from '../root-elements.js';
 import { clusterNowMs } from './cluster-clock.js';
-import { hasEmptySpaces } from './empty-spaces.js';
 import { CollectionError, KeyChangedError, KeyCommands } from './key-commands.js';
 import type { ReadOptions } from './read-options.js';
 import { NO_PAGES, RootCopies } from './root-copies.js';
+import { hasEmptySpaces } from './space-formats.js';
 
 /** Reads a space of the cluster as it is at one moment. */
 
@@ -51,5 +51,5 @@ async function partsOf(options: ReadOptions, record: RootRecord, pages: PageSour
   const nowMs = needsClock ? await clusterNowMs(options) : 0;
   return record.expiresAtMs && record.expiresAtMs <= nowMs
     ? []
-    : partsOfSpaceRoot(record, pages, nowMs, hasEmptySpaces(options));
+    : partsOfSpaceRoot(record, pages, { nowMs, keepsEmpty: hasEmptySpaces(options) });
 }

@@ -3,13 +3,14 @@ import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
 import { showValue } from '../../terminal/value-text.js';
 import type { SpacePart } from '../entry.js';
 import { KeyMap } from '../key-map.js';
-import { countWithNoun } from '../omissions.js';
 import { listOf, type Words } from '../replies.js';
+import { type Contents, contentsText, ExtraCounts, idOfExtra } from '../space-extras.js';
 import { ATTEMPTS_MAX } from './attempt.js';
 import { CollectionError, KeyCommands } from './key-commands.js';
 import { peekKey } from './peek-key.js';
 import type { ReadOptions } from './read-options.js';
 import { pagesOfDatabase } from './scan-database.js';
+import { readExtraIds } from './stored-extras.js';
 
 export interface GuardOptions extends ReadOptions {
   /** What becomes of a space that has more than the source's. */
@@ -19,7 +20,7 @@ export interface GuardOptions extends ReadOptions {
 
 /**
  * What an import does with a space. `overwrite` requires that the source has all that the space has, and `keep` that the space has
- * all keys of the source.
+ * all that the source has.
  */
 export type SpaceAction = 'create' | 'overwrite' | 'keep' | 'merge' | 'replace';
 
@@ -28,7 +29,7 @@ const OTHER_VALUE =
   'a key of another type has its name. Rename one of them, or use --replace-spaces to remove that key';
 
 /**
- * Decides what an import does with one space, so that it neither removes keys nor mixes two states of the space unless asked. It only
+ * Decides what an import does with one space, so that it neither removes keys or extras nor mixes two states of the space unless asked. It only
  * reads. Its methods throw `CollectionError` to refuse the space.
  */
 export class SpaceGuard {
@@ -37,6 +38,7 @@ export class SpaceGuard {
   readonly #key: Uint8Array;
   /** The names of the source's keys, if the action depends on them. */
   readonly #names: KeyMap<true> = new KeyMap();
+  readonly #extraIds: Set<string> = new Set();
   /** The stamp that the space had before the last check of `confirm`. */
   #checkedStamp: string | undefined;
   #checks = 0;
@@ -56,33 +58,40 @@ export class SpaceGuard {
     return new SpaceGuard(options, key, existingSpaces === 'refuse' ? unasked : existingSpaces);
   }
 
-  add({ entries }: SpacePart): void {
+  add({ entries, extras }: SpacePart): void {
     if (this.action === 'create' || this.action === 'merge') return;
     for (const { key } of entries) this.#names.set(byteText(key), true);
+    for (const extra of extras) this.#extraIds.add(idOfExtra(extra));
   }
 
-  /** Takes the last part, after `add`. Returns the number of keys that the action removes. */
-  async check({ expiresAtMs }: SpacePart): Promise<number> {
+  /** Takes the last part, after `add`. Returns what the action removes. */
+  async check({ expiresAtMs }: SpacePart): Promise<Contents> {
     const { action } = this;
-    if (action === 'create' || action === 'merge') return 0;
+    if (action === 'create' || action === 'merge') return {};
     const stored = await peekKey(this.#options, this.#key);
     if (stored !== undefined && stored.kind !== 'size') {
-      if (action === 'replace') return 1;
+      if (action === 'replace') return { keys: 1 };
       throw new CollectionError(OTHER_VALUE);
     }
-    const { shared, surplus, example } = await this.#compareNames();
-    const missing = this.#names.size - shared;
-    if (action === 'keep' && missing > 0)
+    const names = await this.#compareNames();
+    const hasExtras = stored !== undefined && stored.jobs + stored.receipts + stored.indexes > 0;
+    const storedIds = hasExtras ? await readExtraIds(this.#options, this.#key) : new Set<string>();
+    const missing = {
+      ...ExtraCounts.ofIds(this.#extraIds.difference(storedIds)),
+      keys: this.#names.size - names.shared,
+    };
+    const surplus = { ...ExtraCounts.ofIds(storedIds.difference(this.#extraIds)), keys: names.surplus };
+    if (action === 'keep' && contentsText(missing) !== '')
       throw new CollectionError(
-        `it exists, and lacks ${countWithNoun(missing, 'key')} of the file. With --merge-spaces, --if-absent adds what it lacks`,
+        `it exists, and lacks ${contentsText(missing)} of the file. With --merge-spaces, --if-absent adds what it lacks`,
       );
-    if (action === 'overwrite' && surplus > 0)
+    if (action === 'overwrite' && contentsText(surplus) !== '')
       throw new CollectionError(
-        `it has ${countWithNoun(surplus, 'key')} that the file lacks, such as ${example}. ${ADVICE}`,
+        `it has ${contentsText(surplus)} that the file lacks${names.example ? `, such as ${names.example}` : ''}. ${ADVICE}`,
       );
     if (action === 'overwrite' && stored?.expiresAtMs !== undefined && expiresAtMs === undefined)
       throw new CollectionError(`it has an expiry, and the file has no spaceExpiresAt. ${ADVICE}`);
-    return action === 'replace' ? surplus : 0;
+    return action === 'replace' ? surplus : {};
   }
 
   /**

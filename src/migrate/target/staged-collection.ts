@@ -10,7 +10,16 @@ import type { Words } from '../replies.js';
 import { withRetries } from './attempt.js';
 import { CollectionError, isTooLarge, type KeyCommand, type KeyCommands, orThrow, withKey } from './key-commands.js';
 import { ReplyLost } from './settled-relay.js';
-import { addCommands, expiryCommands, groupCommands, innerCommands, lastIdCommands } from './write-commands.js';
+import {
+  addCommands,
+  buildIndex,
+  commitOf,
+  expiryCommands,
+  groupCommands,
+  innerCommands,
+  lastIdCommands,
+  loadCommands,
+} from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
 /** The names of staging keys begin so. */
@@ -70,7 +79,7 @@ export async function overOtherValue<Result>(
   }
 }
 
-type BeforeStoring = () => Promise<Words | undefined>;
+export type BeforeStoring = () => Promise<Words | undefined>;
 /** Stands for the reply to a write whose guard did not hold. */
 const CHANGED: RespValue = { status: 'changed' };
 
@@ -111,7 +120,7 @@ export class StagedCollection {
   async add(part: Part, replaces: boolean, beforeStoring?: BeforeStoring): Promise<boolean | undefined> {
     if (part.kind === 'space') this.#head = part;
     try {
-      await (part.kind === 'space' ? this.#addKeys(part) : this.#addElements(this.#stagingKey, part));
+      await (part.kind === 'space' ? this.#addToSpace(part) : this.#addElements(this.#stagingKey, part));
       if (part.hasMore) return undefined;
       const isStored = await this.#publish(replaces, beforeStoring);
       await this.discard();
@@ -136,12 +145,20 @@ export class StagedCollection {
     );
   }
 
+  async #addToSpace(part: SpacePart): Promise<void> {
+    if (part.entries.length > 0) await this.#addKeys(part);
+    await this.#writeAll(loadCommands(part.extras), (some) => [commitOf(some)]);
+    for (const extra of part.extras)
+      if (extra.kind === 'index') await buildIndex(extra, (commands) => this.#write(commands));
+  }
+
   /** Keys share requests. A collection that is too large for one is written element by element. */
   async #addKeys({ entries }: Pick<SpacePart, 'entries'>): Promise<void> {
     const [first, { nowMs }] = [entries[0], this.#options];
     try {
       const commands = entries.flatMap((entry) => innerCommands(entry, nowMs()));
-      return await this.#write(commands, entries.length === 1 && first.kind === 'key');
+      await this.#write(commands, entries.length === 1 && first.kind === 'key');
+      return;
     } catch (error) {
       if (!isTooLarge(error)) throw error;
       if (entries.length > 1) {
@@ -173,7 +190,8 @@ export class StagedCollection {
     }
   }
 
-  async #write(commands: readonly Words[], isIndivisible = false): Promise<void> {
+  /** Returns the replies to the commands. */
+  async #write(commands: readonly Words[], isIndivisible = false): Promise<RespValue[]> {
     const isFirst = this.#writtenAtMs === undefined;
     const { atomic } = this.#commands;
     const asksForVersion = atomic !== undefined && atomic.markerVersion === undefined;
@@ -193,6 +211,7 @@ export class StagedCollection {
     this.#writtenAtMs = this.#stagedUntilMs < 0 ? undefined : this.#options.nowMs();
     // The key keeps a reply for each command, which takes room until a short write tells it that they have arrived.
     if (commands.length > KEPT_REPLIES_MAX) await this.#write([]);
+    return replies.slice(1, 1 + commands.length);
   }
 
   #requireOwn(stagedUntilMs: number): void {

@@ -4,6 +4,7 @@ import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import type { CollectionPart } from '../collection-part.js';
 import { type KeyEntry, type StoreEntry, typeOfEntry, typeOfPart } from '../entry.js';
 import { idOf, type KeyAddress } from '../key-address.js';
+import { type Extra, idOfExtra, storedStateOf } from '../space-extras.js';
 import { CollectionError } from './key-commands.js';
 import { readKey } from './read-key.js';
 import type { ReadOptions } from './read-options.js';
@@ -19,6 +20,11 @@ class Digest {
   #isWhole = false;
   /** False once an entry has come that is not its next part. */
   #isSound = true;
+  readonly #isOfSource: boolean;
+
+  constructor(side: 'source' | 'cluster') {
+    this.#isOfSource = side === 'source';
+  }
 
   add(entry: StoreEntry): void {
     this.#isSound &&= entry.kind !== 'key' && !this.#isWhole && entry.number === ++this.#parts;
@@ -26,6 +32,7 @@ class Digest {
     this.#isWhole = !entry.hasMore;
     if (entry.kind === 'space') for (const inner of entry.entries) this.#addKey(inner);
     else this.#addElements(entry);
+    if (entry.kind === 'space') for (const extra of entry.extras) this.#addUnordered(this.#textOf(extra));
     if (entry.number === 1) this.#expiresAtMs = entry.expiresAtMs;
     if (entry.hasMore) return;
     const expiresAtMs = entry.kind === 'space' ? entry.expiresAtMs : this.#expiresAtMs;
@@ -46,14 +53,20 @@ class Digest {
     for (const element of part.elements) {
       const text = JSON.stringify(element);
       if (TYPE_CODECS[part.type].isOrdered) this.#ordered.update(text);
-      else
-        this.#unordered += BigInt(
-          `0x${createHash('sha256')
-            .update(this.#name + text)
-            .digest('hex')}`,
-        );
+      else this.#addUnordered(this.#name + text);
     }
     if (!part.hasMore) this.#ordered.update(streamStateText(part));
+  }
+
+  #addUnordered(text: string): void {
+    this.#unordered += BigInt(`0x${createHash('sha256').update(text).digest('hex')}`);
+  }
+
+  #textOf(extra: Extra): string {
+    if (extra.kind !== 'job') return idOfExtra(extra) + (extra.kind === 'receipt' ? extra.result : '');
+    const { id, queue, key, attempts, firstDueMs, data, error } = extra;
+    const state = this.#isOfSource ? storedStateOf(extra) : extra.state;
+    return JSON.stringify([id, queue, state, key, attempts, firstDueMs, data, error]);
   }
 
   equals(other: Digest): boolean {
@@ -80,11 +93,11 @@ export async function findUnchanged(
   entries: AsyncIterable<StoreEntry> | Iterable<StoreEntry>,
   options: ReadOptions,
 ): Promise<Set<string>> {
-  const digests = new Map(candidates.map((address) => [idOf(address), new Digest()]));
+  const digests = new Map(candidates.map((address) => [idOf(address), new Digest('source')]));
   for await (const entry of entries) digests.get(idOf(entry))?.add(entry);
   const unchanged = new Set<string>();
   for (const address of candidates) {
-    const stored = new Digest();
+    const stored = new Digest('cluster');
     try {
       const found = await readKey(options, address);
       if (found?.kind === 'opened') for await (const part of found.parts) stored.add(part);

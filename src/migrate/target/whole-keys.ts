@@ -10,6 +10,7 @@ import {
   type StoreEntry,
 } from '../entry.js';
 import type { KeyAddress } from '../key-address.js';
+import { type Extra, idOfExtra } from '../space-extras.js';
 import { CollectionError } from './key-commands.js';
 import { readInOrder } from './read-in-order.js';
 import { keyReads, type ReadKey } from './read-key.js';
@@ -28,7 +29,7 @@ export function keyEntryOf(line: EntryOrRejection): StoreEntry | undefined {
   return 'entry' in line && line.entry.kind !== 'library' && line.entry.kind !== 'counter' ? line.entry : undefined;
 }
 
-/** A whole space has each of its keys once. */
+/** A whole space has each of its keys and extras once. */
 function joined(parts: readonly Part[]): Part {
   const [first] = parts;
   if (first.kind === 'collection') return joinedElements(parts as CollectionPart[]);
@@ -39,7 +40,9 @@ function joined(parts: readonly Part[]): Part {
     entries.set(byteText(entry.key), entry.kind === 'key' ? entry : joinedElements(inner));
     inner = [];
   }
-  return { ...(parts.at(-1) as SpacePart), entries: [...entries.values()], number: 1 };
+  const extras = new Map<string, Extra>();
+  for (const part of parts as SpacePart[]) for (const extra of part.extras) extras.getOrInsert(idOfExtra(extra), extra);
+  return { ...(parts.at(-1) as SpacePart), entries: [...entries.values()], extras: [...extras.values()], number: 1 };
 }
 
 function joinedElements(parts: readonly CollectionPart[]): CollectionPart {

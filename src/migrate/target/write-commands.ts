@@ -1,14 +1,18 @@
-import { EXPIRES_AT_MS_MAX, lifetimeUntil, SpaceCommand } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX, JobCommand, lifetimeUntil, type RespValue, SpaceCommand } from '@memdb/protocol';
 import type { ConsumerGroup } from '../../rdb/values.js';
 import { TYPE_CODECS } from '../codecs/type-codecs.js';
 import type { CollectionHead, CollectionPart, Element, PartType } from '../collection-part.js';
 import type { KeyEntry, SpacePart } from '../entry.js';
 import type { Words } from '../replies.js';
+import { type Extra, type IndexExtra, storedStateOf } from '../space-extras.js';
+import { isEmptyPart } from '../space-part.js';
 import { type KeyCommand, withKey } from './key-commands.js';
 
 /** The Redis commands that rebuild a key. */
 
 const PLACEHOLDER = 'memdb-staging:empty';
+/** One step of a build indexes so many keys of a part. */
+const KEYS_PER_BUILD = 1000;
 
 /** Without elements, a stream must not exist yet. */
 export function addCommands(type: PartType, elements: readonly Element[]): readonly KeyCommand[] {
@@ -84,20 +88,53 @@ export function spaceExpiryCommands(space: SpacePart, nowMs: number): Words[] {
   ]);
 }
 
-/**
- * The command that writes a space, and that is taken back as a whole if a write fails. With `drops`, it first removes all that the
- * space has. Undefined if the space must be staged.
- */
+/** A command that is taken back as a whole if one of its writes fails. */
+export function commitOf(writes: readonly Words[]): Words {
+  return ['memdb.commit', ...writes.flatMap((words) => [words.length, ...words])];
+}
+
+/** The commands that store the jobs and receipts among these extras. */
+export function loadCommands(extras: readonly Extra[]): Words[] {
+  return extras.flatMap((extra): Words[] => {
+    if (extra.kind === 'index') return [];
+    if (extra.kind === 'receipt') return [[JobCommand.keep, extra.id, extra.firstDueMs, extra.result, 'load']];
+    const { queue, id, key, attempts, firstDueMs, timeMs, data, error } = extra;
+    return [[JobCommand.load, queue, storedStateOf(extra), id, key, attempts, firstDueMs, timeMs, data, error]];
+  });
+}
+
+/** A build stores nothing in a space without keys, so a definition follows it. */
+const indexCommands = ({ definition }: IndexExtra): Words[] => [
+  [SpaceCommand.build, definition],
+  [SpaceCommand.define, definition],
+];
+
+/** Builds an index over the keys that a space has. `write` returns the replies to its commands. */
+export async function buildIndex(
+  index: IndexExtra,
+  write: (commands: readonly Words[]) => Promise<readonly RespValue[]>,
+): Promise<void> {
+  const [step, definition] = indexCommands(index);
+  while ((await write([step]))[0] !== 1);
+  await write([definition]);
+}
+
+/** The commit that writes a space. With `drops`, it first removes all that the space has. Undefined if the space must be staged. */
 export function spaceCommit(space: SpacePart, drops: boolean, nowMs: number): Words | undefined {
-  if (space.hasMore || space.number > 1 || !space.entries.every(fitsCommit)) return undefined;
+  const { entries, extras } = space;
+  const indexes = extras.filter((extra) => extra.kind === 'index');
+  if (space.hasMore || space.number > 1 || !entries.every(fitsCommit)) return undefined;
+  if (indexes.length > 0 && entries.length > KEYS_PER_BUILD) return undefined;
   // Only a space that exists takes an expiry, so an empty one has a key for that moment.
-  const isEmpty = space.entries.length === 0;
-  const writes: Words[] = [
+  const isEmpty = isEmptyPart(space);
+  return commitOf([
     ...(drops ? [[SpaceCommand.drop]] : []),
-    ...space.entries.flatMap((entry) => innerCommands(entry, nowMs)),
+    ...entries.flatMap((entry) => innerCommands(entry, nowMs)),
+    ...loadCommands(extras),
     ...(isEmpty ? [['set', PLACEHOLDER, '']] : []),
     ...spaceExpiryCommands(space, nowMs),
     ...(isEmpty ? [['del', PLACEHOLDER]] : []),
-  ];
-  return ['memdb.commit', ...writes.flatMap((words) => [words.length, ...words])];
+    // They come last, and so take the duplicates among the keys for old ones.
+    ...indexes.flatMap(indexCommands),
+  ]);
 }

@@ -89,8 +89,8 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'A node counts a space as one key, so a backup prunes the last copy of its lost keys.',
     test: 'test/backup/key-losses.sim.test.ts',
     file: 'dist/src/inspection/key-count-pages.js',
-    find: 'return space.size;',
-    replace: 'return 1;',
+    find: '{ keys: space.size, names: 1 }',
+    replace: 'ONE_KEY',
   },
   {
     name: 'restore-skips-a-space-silently',

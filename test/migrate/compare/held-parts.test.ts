@@ -14,6 +14,7 @@ test('held parts come back in their order, from memory and from the spool', (t) 
     } as const;
     const entry = {
       kind: 'space',
+      extras: [],
       key: Buffer.from('t'),
       expiresAtMs: undefined,
       entries: [inner],

@@ -24,6 +24,9 @@ export type KeyFacts = ShownKey & {
   readonly bytes: number;
   /** The number of a collection's elements, or of a space's keys. */
   readonly elements?: number;
+  /** Set for a space that has jobs or receipts. */
+  readonly jobs?: number;
+  readonly receipts?: number;
   readonly expiresAt: string | null;
   readonly isLock?: true;
 };
@@ -87,9 +90,11 @@ async function queryFacts(
 
 async function factsOfSpace(client: Client, name: Uint8Array, options?: OperationOptions): Promise<KeyFacts[]> {
   const [reply] = await runOnKey(client, { database: 0, space: name, name }, [[SpaceCommand.size]], false, options);
-  const [elements = 0, bytes = 0, expiresAtMs = 0] = (reply as RespValue[]).map(Number);
+  const [elements = 0, bytes = 0, expiresAtMs = 0, jobs = 0, receipts = 0] = (reply as RespValue[]).map(Number);
   const expiresAt = expiresAtMs > 0 ? new Date(expiresAtMs).toISOString() : null;
-  return elements + expiresAtMs === 0 ? [] : [{ ...shownKeyOf(0, name), type: 'space', bytes, elements, expiresAt }];
+  if (elements + expiresAtMs + jobs + receipts === 0) return [];
+  const ofJobs = jobs + receipts > 0 && { jobs, receipts };
+  return [{ ...shownKeyOf(0, name), type: 'space', bytes, elements, ...ofJobs, expiresAt }];
 }
 
 function factsOf({ database, name }: KeyPlace, replies: readonly (RespValue | MemDbError)[]): KeyFacts[] {

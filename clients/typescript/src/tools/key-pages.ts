@@ -35,6 +35,9 @@ export interface KeyPage {
   readonly cursor: string | undefined;
   /** With `sizesSpaces`: the number of keys in each space among the names. */
   readonly spaceSizes?: readonly number[];
+  /** With `sizesSpaces`: the jobs and the receipts of all those spaces. */
+  readonly jobs?: number;
+  readonly receipts?: number;
 }
 
 export interface PageOptions extends OperationOptions {
@@ -132,11 +135,10 @@ async function readStoredPage(
   const locks =
     typed.keys.filter(({ key, value }) => strings.has(key) && isListed.has(key) && isHeldLock(key, value)).length +
     facts.filter(({ isLock }) => isLock).length;
-  return {
-    ...named,
-    locks,
-    spaceSizes: facts.filter(({ type }) => type === 'space').map(({ elements = 0 }) => elements),
-  };
+  const spaces = facts.filter(({ type }) => type === 'space');
+  const sumOf = (name: 'jobs' | 'receipts'): number => spaces.reduce((sum, space) => sum + (space[name] ?? 0), 0);
+  const spaceSizes = spaces.map(({ elements = 0 }) => elements);
+  return { ...named, locks, spaceSizes, jobs: sumOf('jobs'), receipts: sumOf('receipts') };
 }
 
 async function placeAfter(client: Client, key: Uint8Array, options: OperationOptions): Promise<ScanPlace> {
