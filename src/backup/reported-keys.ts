@@ -13,7 +13,7 @@ import { messageOf } from '../terminal/cli-error.js';
 import { type KeysByDatabase, type MainStoreKeys, mainStoresOf } from './backup-manifest.js';
 
 /** The fields of a node's status that a backup reads. */
-interface KeyReport {
+export interface KeyReport {
   readonly number: number;
   readonly formats?: NodeFormats;
   /** The node's estimate for the whole cluster: its own keys, scaled by its share of the partitions. */
@@ -22,6 +22,8 @@ interface KeyReport {
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   readonly applications?: WireApplications;
   readonly encryption?: EncryptionReport;
+  /** It changes whenever the node proposes a receipt, or the end of a job. */
+  readonly onceSteps?: string;
 }
 
 /** The reports of those of these nodes that answer. */

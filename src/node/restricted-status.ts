@@ -35,6 +35,7 @@ export function restrictedStatus(status: NodeStatus, rights: Rights): object {
   const mayCount = keyspace?.databases.some((_, database) => rights.allowsAll('read', database));
   return {
     ...Object.fromEntries(OPEN_FIELDS.map((name) => [name, status[name]])),
+    onceSteps: rights.missingAll('read', undefined, 'a backup') === undefined ? status.onceSteps : undefined,
     storage: storage && { accountedBytes: storage.accountedBytes },
     databases: databases.filter(isAllowed),
     atomicDatabases: atomicDatabases.filter(isAllowed),

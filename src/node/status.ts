@@ -106,6 +106,7 @@ export function nodeStatus(node: NodeState): NodeStatus {
     purgeBlock: node.checks?.purges.block,
     hungSyncSeconds: hungSyncSecondsOf(node),
     lastBackupAtMs: store && lastBackupAtMs(store),
+    onceSteps: replication?.onceSteps.mark,
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,
     connections: node.server?.sessions.size ?? 0,

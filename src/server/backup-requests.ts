@@ -13,6 +13,7 @@ import {
   type WireSnapshot,
 } from '@memdb/protocol';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../requests/replies.js';
+import type { OnceSteps } from '../serial/collections/once-steps.js';
 import { segmentCapacity } from '../storage/log/segment-header.js';
 import type { SnapshotSession, SnapshotSessions } from '../storage/snapshot-sessions.js';
 
@@ -23,6 +24,9 @@ export class BackupRequests {
   readonly #node: string;
   readonly #noteBackup: (isEncrypted: boolean) => boolean;
   readonly #countKeys: (place: ScanPlace, prefix: Uint8Array) => KeyCountPage;
+  readonly #onceSteps: () => OnceSteps | undefined;
+  /** The snapshot that was opened last. Its first read shows that the backup has all its snapshots. */
+  #holdingSession: number | undefined;
 
   /** `node` is the UUID of this node. `noteBackup` logs that a backup is complete now, and returns whether it could. */
   constructor(
@@ -31,7 +35,9 @@ export class BackupRequests {
     node: string,
     noteBackup: (isEncrypted: boolean) => boolean,
     countKeys: (place: ScanPlace, prefix: Uint8Array) => KeyCountPage,
+    onceSteps: () => OnceSteps | undefined,
   ) {
+    this.#onceSteps = onceSteps;
     this.#countKeys = countKeys;
     this.#noteBackup = noteBackup;
     this.#sessions = sessions;
@@ -82,6 +88,7 @@ export class BackupRequests {
   #sendChunk(target: ReplyTarget, correlation: number, request: ReturnType<typeof decodeChunkRequest>): void {
     const { session, id, generation, offset, length } = request;
     this.#sessions.noteReader(session, target);
+    if (session === this.#holdingSession) this.#onceSteps()?.release();
     let chunk: Uint8Array | undefined;
     if (length !== 0) chunk = this.#sessions.read(session, id, generation, offset, length);
     else if (this.#sessions.unpin(session, id, generation)) chunk = NO_BYTES;
@@ -95,7 +102,10 @@ export class BackupRequests {
       this.#replies.error(target, Opcode.backupOpen, correlation, TOO_MANY_BACKUPS);
       return;
     }
+    this.#holdingSession = undefined;
+    this.#onceSteps()?.hold();
     this.#sessions.open((session) => {
+      this.#holdingSession = session?.id;
       if (session === undefined) this.#replies.error(target, Opcode.backupOpen, correlation, LOG_BUSY_ERROR);
       else {
         this.#sessions.noteReader(session.id, target);

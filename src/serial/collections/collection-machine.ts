@@ -13,10 +13,12 @@ import type { CollectionDraft } from './collection-draft.js';
 import { forget } from './forgetting.js';
 import { LongRun } from './long-run.js';
 import { LongRunner, type LongRunnerOptions } from './long-runner.js';
+import type { OnceSteps } from './once-steps.js';
 
 export interface CollectionMachineOptions extends LongRunnerOptions {
   /** Wakes the clients that wait for a key, or for the key `name` in the atomic database with that root key. */
   readonly onElements: (key: Span, name: string) => void;
+  readonly onceSteps: OnceSteps;
 }
 
 /** What a key's last proposal means to others. */
@@ -60,7 +62,7 @@ export class CollectionMachine implements StateMachine {
   }
 
   holdsBack(write: SerialOperation): boolean {
-    return this.#options.commands.claims.holdsBack(this.draft, write);
+    return this.#options.commands.claims.holdsBack(this.draft, write) || this.#options.onceSteps.holdsBack(write);
   }
 
   apply(operation: SerialOperation, attempt: Attempt): Progress {
@@ -102,13 +104,14 @@ export class CollectionMachine implements StateMachine {
     for (const name of effects.readyKeys) onElements(round.key, name);
   }
 
-  /** A key pauses while a claim holds all its operations back, and while its first operation has its long run. */
+  /** A key pauses while a claim holds all its operations back, while a backup holds its first one back, and while that has its long run. */
   pauses(round: Round, askAgain: () => void): boolean {
     const { commands } = this.#options;
     const effects = this.#effects.get(round);
     if (effects?.claimedCounter && commands.claims.isRoundInVain(round, effects.claimedCounter)) return true;
     if (effects !== undefined) this.#effects.set(round, undefined);
     const { first } = round.waiting;
+    if (this.#options.onceSteps.pauses(first, askAgain)) return true;
     const long = first && LongRun.of(first);
     if (first === undefined || long?.content === undefined || long.hasEnded) return false;
     this.#longRunner.start(first, long, long.content, askAgain);
