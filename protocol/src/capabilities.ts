@@ -6,6 +6,8 @@ const FIRST_FORMATS = {
   hiddenDatabaseKeys: 10,
   /** The tree of a space has marks, and may have indexes and jobs. Nodes offer its changes, guards of ranges, and pins. */
   markedSpaces: 10,
+  /** A key remembers the result of a failed write that is one of several in flight, so that a retry gets that result. Adds have terms too. */
+  keepsFailures: 10,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -64,7 +64,7 @@ const OUTCOME_OFFSET = STAMP_NODE_OFFSET + 2;
 
 /**
  * The recorded outcome of a Paxos operation. `applied`: its first attempt took effect. `repeated`: a retry took effect.
- * `cancelled`: a `resolve` request cancelled it. `failed`: its comparison failed. In all cases but `applied`, the first
+ * `cancelled`: a `resolve` request cancelled it. `failed`: it has changed nothing. In all cases but `applied`, the first
  * attempt may still be in flight.
  *
  * An entry may be a summary, which stands for the dropped ids of its session up to its own sequence.

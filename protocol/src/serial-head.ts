@@ -1,5 +1,5 @@
 import { readCounter, writeCounter } from './frame.js';
-import { APPLIED_OPERATION_BYTES } from './operation-ids.js';
+import { APPLIED_OPERATION_BYTES, SerialVerdict } from './operation-ids.js';
 import { BALLOT_BYTES, STAMP_BYTES, writeStamp } from './stamp.js';
 
 /**
@@ -10,7 +10,7 @@ import { BALLOT_BYTES, STAMP_BYTES, writeStamp } from './stamp.js';
  *    8 promised ballot, flag 2 · stamp of the content, flag 4 · u64 forgotten, flag 8 · u64 forgotten retries, flag 128
  *      base, flag 64: u64 counter, u16 node, u16 content · u64 expiry, flag 16
  *      replies, flag 0x8000: u32 length, bytes
- *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 zero · value
+ *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 reason of a failure · value
  */
 export const SERIAL_FIXED_BYTES = 8;
 /** The most operations that a key's Paxos state remembers to deduplicate retries: 28 KiB, plus 8 KiB for a counter. */
@@ -312,7 +312,8 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   if ((flags & HAS_REPLIES_FLAG) !== 0 && view.getUint32(at, true) === 0) return false;
   for (at = valueAt - operations * APPLIED_OPERATION_BYTES; at < valueAt; at += APPLIED_OPERATION_BYTES) {
     if (view.getUint32(at + 4, true) >>> 21 !== 0 || view.getUint32(at + 20, true) >>> 21 !== 0) return false;
-    if (view.getUint8(at + APPLIED_OPERATION_BYTES - 1) !== 0) return false;
+    const verdictAndReason = view.getUint16(at + APPLIED_OPERATION_BYTES - 2, true);
+    if (verdictAndReason > 255 && (verdictAndReason & 255) !== SerialVerdict.failed) return false;
   }
   return true;
 }

@@ -4,8 +4,8 @@ const SLOTS = 4096;
 const DECIDED = 0;
 
 /**
- * The ids of recent first attempts that changed nothing, such as a failed `cas`. No key stores those, but the write behind one must
- * learn that it has not passed it (docs/design/client.md#the-order-of-calls). An id that is lost here costs that write a retry.
+ * The ids of recent first attempts that changed nothing, such as a failed `cas`. In format 9 no key stores those, but the write behind
+ * one must learn that it has not passed it. An id that is lost here costs that write a retry.
  */
 export class FailedIds {
   readonly #sequences: Float64Array = new Float64Array(SLOTS);

@@ -12,6 +12,8 @@ const Kind = { absent: 0, value: 1, digest: 2 } as const;
 const HEAD_BYTES = 9;
 const SHORT_VALUE_BYTES_MAX = 128;
 const DIGEST_BYTES = 8;
+/** The longest value that a key keeps for a failed write after it is replaced. */
+const FAILED_VALUE_BYTES_MAX = 16_384;
 const SCRATCH = new Uint8Array(HEAD_BYTES + DIGEST_BYTES);
 const SCRATCH_VIEW = viewOf(SCRATCH);
 
@@ -30,12 +32,15 @@ export function encodeKeptResult({ hasValue, value, expiresAtMs }: SerialResult,
 export function keepValueOfDigests(draft: ProposalDraft): void {
   const { remembered, value } = draft;
   let digest: string | undefined;
+  let text: string | undefined;
   for (let index = 0; index < remembered.count && hasString(draft); index++) {
     const kept = remembered.replies?.[index];
     if (typeof kept !== 'string' || kept.length !== SCRATCH.length || kept.charCodeAt(0) !== Kind.digest) continue;
     digest ??= digestOf(value);
-    if (kept.endsWith(digest))
-      remembered.setReply(index, String.fromCharCode(Kind.value) + kept.slice(1, HEAD_BYTES) + textOf(value));
+    // Hundreds of comparisons may have failed on one long value.
+    if (!kept.endsWith(digest) || (value.length > FAILED_VALUE_BYTES_MAX && !remembered.isAppliedAt(index))) continue;
+    text ??= textOf(value);
+    remembered.setReply(index, String.fromCharCode(Kind.value) + kept.slice(1, HEAD_BYTES) + text);
   }
 }
 

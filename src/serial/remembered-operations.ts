@@ -33,6 +33,9 @@ const SESSION_HIGH_OFFSET = 12;
 const STAMP_OFFSET = 16;
 const NODE_OFFSET = 24;
 const OUTCOME_OFFSET = 26;
+/** Of a failed write: a byte that says why it has failed, plus `ONLY_ATTEMPT` while no other attempt is known. */
+const FAILURE_OFFSET = 27;
+const ONLY_ATTEMPT = 128;
 
 /**
  * A key's deduplication list: the ids and outcomes of its recent operations, oldest first, loaded while a Paxos round
@@ -150,8 +153,14 @@ export class DeduplicationList {
 
   /** Whether a first attempt may still arrive that only the entry at `index` keeps from taking effect. */
   #guardsFirstAttemptAt(index: number): boolean {
-    const verdict = this.outcomeAt(index);
-    return verdict !== SerialVerdict.applied && verdict !== SerialVerdict.forgottenRetries;
+    return !this.#isOnlyAttemptAt(index) && this.outcomeAt(index) !== SerialVerdict.forgottenRetries;
+  }
+
+  #isOnlyAttemptAt(index: number): boolean {
+    return (
+      this.outcomeAt(index) === SerialVerdict.applied ||
+      this.#bytes[index * ENTRY_BYTES + FAILURE_OFFSET] >= ONLY_ATTEMPT
+    );
   }
 
   #isOfSessionAt(index: number, low: number, high: number): boolean {
@@ -244,8 +253,14 @@ export class DeduplicationList {
     return verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
   }
 
-  /** Marks the applied operation at `index` as retried, since more attempts of it may still arrive. */
+  /** What `addFailure` was given for the operation at `index`, or 0. */
+  failureAt(index: number): number {
+    return this.#bytes[index * ENTRY_BYTES + FAILURE_OFFSET] & ~ONLY_ATTEMPT;
+  }
+
+  /** Marks the operation at `index` as retried, since more attempts of it may still arrive. */
   markRetried(index: number): void {
+    this.#bytes[index * ENTRY_BYTES + FAILURE_OFFSET] &= ~ONLY_ATTEMPT;
     if (this.isAppliedAt(index)) this.#bytes[index * ENTRY_BYTES + OUTCOME_OFFSET] = SerialVerdict.repeated;
   }
 
@@ -285,6 +300,13 @@ export class DeduplicationList {
   /** Remembers an operation with its `SerialVerdict` and the stamp of its version, and returns its index. */
   add({ sequence, sessionLow, sessionHigh }: SerialOperation, verdict: number, counter: number, node: number): number {
     return this.#appendEntry(sequence, sessionLow, sessionHigh, verdict, counter, node);
+  }
+
+  /** Like `add`, for a write that has changed nothing. `failure` is below 128. */
+  addFailure(operation: SerialOperation, failure: number, { stampCounter, stampNode }: SerialHead): number {
+    const index = this.add(operation, SerialVerdict.failed, stampCounter, stampNode);
+    this.#bytes[index * ENTRY_BYTES + FAILURE_OFFSET] = operation.isElsewhere ? failure : failure | ONLY_ATTEMPT;
+    return index;
   }
 
   /**
@@ -367,7 +389,7 @@ export class DeduplicationList {
         view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
         (sessionHigh > 0 ? high > 0 : high === sessionHigh);
       const isAnswered = isOfSender && sequence > answeredAbove && sequence <= answeredUpTo;
-      if (!isAnswered || this.outcomeAt(index) !== SerialVerdict.applied) this.#moveEntries(index, kept++, 1);
+      if (!isAnswered || !this.#isOnlyAttemptAt(index)) this.#moveEntries(index, kept++, 1);
     }
     this.count = kept;
   }
@@ -394,17 +416,17 @@ export class DeduplicationList {
       if (this.#guardsFirstAttemptAt(dropped)) head.forgotten = Math.max(head.forgotten, this.#sequenceAt(dropped));
       head.forgottenRetries = Math.max(head.forgottenRetries, top);
     }
-    this.#dropRepliesOfWrites(dropped, old);
+    this.#dropOldReplies(dropped, old);
     if (dropped === 0) return;
     this.count -= dropped;
     this.#moveEntries(dropped, 0, this.count);
   }
 
   /** An old id stays for `resolve`, which needs no reply. */
-  #dropRepliesOfWrites(from: number, old: number): void {
+  #dropOldReplies(from: number, old: number): void {
     const { replies, count } = this;
-    for (let index = from; replies !== undefined && index < count && this.counterAt(index) < old; index++)
-      if (this.isAppliedAt(index)) replies[index] = '';
+    for (let index = from; replies !== undefined && index < count && this.#topAt(index) < old; index++)
+      replies[index] = '';
   }
 
   /**

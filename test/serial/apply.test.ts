@@ -89,7 +89,6 @@ function busyKey() {
     operation.terms.follows = follows;
     if (isRepeat) operation.onTriedElsewhere();
     applyOperation(draft, operation, STAMPER);
-    if (operation.result.kind !== 'applied') draft.failedIds.onDecided(operation);
     return operation.result.kind;
   };
   return { head: draft.head, attempt };
@@ -131,4 +130,68 @@ test('a write that another replica has forwarded late does not pass a later writ
     return operation.result.kind;
   };
   t.deepEqual([attempt(70, 1), attempt(60, 1), attempt(61, 2)], ['applied', 'overtaken', 'applied']);
+});
+
+/** A key with the value `base`, and a function that gives it one client's attempts to swap that. Each names its predecessor. */
+function keyOfSwaps() {
+  const draft = opening();
+  draft.makeFirm();
+  const swap = (sequence: number, expected: string, next: string, { isRepeat = false, isInChain = true } = {}) => {
+    const id = { sequence, sessionLow: 9, sessionHigh: -1, opcode: Opcode.cas, valueBytesMax: 2 ** 20 };
+    const operation = Object.assign(new SerialOperation().reset('change', Namespace.key), id);
+    operation.change.reset(Condition.value, Effect.put, Expiry.keep, Returns.refused);
+    operation.change.compared.pointToWholeArray(Buffer.from(expected));
+    operation.change.value.pointToWholeArray(Buffer.from(next));
+    operation.terms.followedUpTo = isInChain ? sequence : 0;
+    operation.terms.follows = sequence === 1 ? 0 : sequence - 1;
+    if (isRepeat) operation.onTriedElsewhere();
+    applyOperation(draft, operation, STAMPER);
+    const { kind, hasValue, value } = operation.result;
+    return hasValue ? `${kind} ${Buffer.from(value.subarray())}` : kind;
+  };
+  return { draft, swap };
+}
+
+test('the retry of a failed comparison gets the value that its first attempt found', (t) => {
+  for (const found of ['short', 'long'.repeat(100)]) {
+    const { swap } = keyOfSwaps();
+    t.deepEqual(
+      [
+        swap(1, 'base', found),
+        swap(2, 'wanted', 'x'),
+        swap(3, found, 'wanted'),
+        swap(2, 'wanted', 'x', { isRepeat: true }),
+      ],
+      ['applied', `unmet ${found}`, 'applied', `unmet ${found}`],
+    );
+  }
+});
+
+test('the retry of a failed comparison is cancelled if the value that it found was too long to keep', (t) => {
+  const { swap } = keyOfSwaps();
+  const found = 'x'.repeat(20_000);
+  swap(1, 'base', found);
+  swap(2, 'wanted', 'x');
+  swap(3, found, 'later');
+  t.is(swap(2, 'wanted', 'x', { isRepeat: true }), 'cancelled');
+});
+
+test('no write passes a failed one whose result the key has not kept', (t) => {
+  const { draft, swap } = keyOfSwaps();
+  const before = draft.remembered.count;
+  t.deepEqual([swap(1, 'wanted', 'x', { isInChain: false }), swap(2, 'base', 'later')], ['unmet base', 'early']);
+  t.is(draft.remembered.count, before);
+});
+
+test('a key drops a failure that its client reports as answered, unless a retry has arrived', (t) => {
+  const { draft, swap } = keyOfSwaps();
+  const report = Object.assign(new SerialOperation(), { sessionLow: 9, sessionHigh: -1, answeredUpTo: 2 });
+  swap(1, 'wanted', 'x');
+  swap(2, 'wanted', 'x');
+  swap(2, 'wanted', 'x', { isRepeat: true });
+  draft.remembered.dropAnsweredIds(report);
+  t.deepEqual(
+    [1, 2].map((sequence) => draft.remembered.find(report, sequence) !== -1),
+    [false, true],
+  );
 });

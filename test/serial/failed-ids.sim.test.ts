@@ -3,16 +3,17 @@ import { clientOn, withClient } from '../client/support/client-stage.js';
 
 const SERIAL = { consistency: 'serial' } as const;
 
-test('a burst of writes that change nothing needs no retry', (t) =>
-  withClient({}, async (db) => {
-    await db.set('key', 'text', SERIAL);
-    const { retries } = db.stats;
-    const calls = Array.from({ length: 1500 }, (_, at) =>
-      at % 2 === 0 ? db.cas('key', 'other', 'new') : db.change('key', { then: { add: 1 } }).catch(({ code }) => code),
-    );
-    t.deepEqual([...new Set(await Promise.all(calls))], [false, 'no-number']);
-    t.is(db.stats.retries, retries);
-  }));
+for (const format of [9, 10])
+  test(`a burst of writes that change nothing needs no retry in format ${format}`, (t) =>
+    withClient({ formats: new Map(['n1', 'n2', 'n3'].map((name) => [name, format])) }, async (db) => {
+      await db.set('key', 'text', SERIAL);
+      const { retries } = db.stats;
+      const calls = Array.from({ length: 1500 }, (_, at) =>
+        at % 2 === 0 ? db.cas('key', 'other', 'new') : db.change('key', { then: { add: 1 } }).catch(({ code }) => code),
+      );
+      t.deepEqual([...new Set(await Promise.all(calls))], [false, 'no-number']);
+      t.is(db.stats.retries, retries);
+    }));
 
 test('a failed condition keeps its place behind a write that ends with an error', (t) =>
   withClient({}, async (db) => {

@@ -114,7 +114,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'empty-pop-is-not-remembered',
     why: 'A retried pop that finds nothing is forgotten, so its late first attempt takes an element.',
     file: APPLY,
-    find: ': rememberFailedRetry(draft, operation);',
+    find: ': keepFailure(draft, operation, context);',
     replace: ': -1;',
   },
   {

@@ -142,9 +142,9 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     name: 'failed-comparison-not-kept',
     why: 'A delayed first attempt is evaluated again after the comparison of its retry has failed.',
     workload: 'serial',
-    file: APPLY,
-    find: 'if (operation.isElsewhere)\n        return remembered.add',
-    replace: 'if (false) return remembered.add',
+    file: 'dist/src/serial/kept-failure.js',
+    find: '!isElsewhere && (failure === 0 || terms.followedUpTo === 0)',
+    replace: 'failure === 0 || terms.followedUpTo === 0',
   },
   {
     name: 'change-tells-another-attempt',
