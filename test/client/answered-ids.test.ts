@@ -1,4 +1,4 @@
-import { AnsweredIds, type TrackedId } from '@memdb/client/parts/calls/answered-ids.js';
+import { AnsweredIds, type TrackedId } from '@memdb/client/parts/retry/answered-ids.js';
 import test from 'ava';
 import * as fc from 'fast-check';
 

@@ -1,40 +1,72 @@
-import { CallOrder, followsRead } from '@memdb/client/parts/dispatch/call-order.js';
-import { Kind } from '@memdb/client/parts/request/queued-call.js';
 import { type MemDbErrorOptions, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
 
 const decoder = new TextDecoder();
 
-test('writes to one key that were called without waiting arrive in the order of the calls', async (t) => {
+/** The values of the `set`s on a key that have reached a node. */
+function setsOn(fake: FakeWorld, key: string): string[] {
+  const sets = fake.cluster.requests.filter((request) => request.key === key && request.opcode === Opcode.set);
+  return sets.map(({ value }) => decoder.decode(value));
+}
+
+test('of the plain writes that one turn makes to a key, only the last is sent', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ connectionsPerNode: 4 });
   const calls: Promise<void>[] = [];
-  for (let index = 0; index < 200; index++) {
+  for (let index = 0; index < 40; index++) {
     for (const key of ['a', 'b', 'c']) calls.push(db.set(key, `${index}`));
-    if (index % 10 === 9) await fake.pass(1);
+    if (index % 10 === 9) await fake.pass(20);
   }
   await fake.settle(Promise.all(calls));
-  for (const key of ['a', 'b', 'c']) {
-    const values = fake.cluster.requests
-      .filter((request) => request.key === key)
-      .map(({ value }) => decoder.decode(value));
-    t.deepEqual(
-      values,
-      Array.from({ length: 200 }, (_, index) => `${index}`),
-    );
+  for (const key of ['a', 'b', 'c']) t.deepEqual(setsOn(fake, key), ['9', '19', '29', '39']);
+  t.like(db.stats, { succeeded: 120, inProgress: 0 });
+});
+
+test('a write is sent itself if a read, or a write with other options, is behind it', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  const results = await fake.settle(
+    Promise.all([
+      db.set('a', 'read'),
+      db.get('a'),
+      db.set('a', 'all', { consistency: 'all' }),
+      db.set('a', 'usual'),
+      db.set('a', 'abortable', { signal: new AbortController().signal }),
+      db.set('a', 'brief', { timeoutMs: 500 }),
+    ]),
+  );
+  t.is(results[1], 'read');
+  t.deepEqual(setsOn(fake, 'a'), ['read', 'all', 'usual', 'abortable', 'brief']);
+});
+
+test('a write is sent after all if the longer one that stood for it is refused', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  for (const server of fake.cluster.servers) {
+    server.script = (request) => {
+      if (decoder.decode(request.value) !== 'too long') return undefined;
+      request.session.sendError(request, 'value-too-large');
+      return 'handled';
+    };
   }
+  const calls = [db.set('a', '1'), db.set('a', '2'), db.set('a', 'too long'), db.get('a')];
+  t.like(await fake.settle(Promise.allSettled(calls)), [
+    { status: 'fulfilled' },
+    { status: 'fulfilled' },
+    { reason: { code: 'value-too-large' } },
+    { value: '2' },
+  ]);
 });
 
 test('writes to one key keep their order when some of them are queued', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ maxInFlight: 2 });
-  const calls = Array.from({ length: 100 }, (_, index) => db.set('a', `${index}`));
-  t.is(db.stats.queued, 98);
-  await fake.settle(Promise.all(calls));
+  const values = Array.from({ length: 20 }, (_, index) => `${index}`);
+  const pairs = values.map((value) => Promise.all([db.set('a', value), db.get('a'), db.get(`other ${value}`)]));
   t.deepEqual(
-    fake.cluster.requests.map(({ value }) => decoder.decode(value)),
-    Array.from({ length: 100 }, (_, index) => `${index}`),
+    (await fake.settle(Promise.all(pairs))).map(([, found]) => found),
+    values,
   );
 });
 
@@ -58,8 +90,10 @@ test('a refused write is not repeated after a later write to its key, which has 
       return 'handled';
     };
   }
-  await fake.settle(Promise.all([db.set('a', 'first'), db.set('a', 'second')]));
-  t.is(fake.cluster.requests.filter(({ key }) => key === 'a').length, 2);
+  const first = db.set('a', 'first');
+  await fake.pass(0);
+  await fake.settle(Promise.all([first, db.set('a', 'second')]));
+  t.deepEqual(setsOn(fake, 'a'), ['first', 'second']);
   t.is(decoder.decode(fake.cluster.values.get('a')), 'second');
   t.is(refusals, 1);
 });
@@ -155,21 +189,4 @@ test('with thousands of writes in flight, each still goes to the first replica o
     new Set(fake.cluster.requests.map(({ key, server }) => `${key} at ${fake.cluster.servers.indexOf(server)}`)).size,
     keys.length,
   );
-});
-
-test('a write does not pass a read that an earlier write has stopped waiting for', (t) => {
-  const [order, link] = [new CallOrder(() => {}), {} as never];
-  const [read, hurried, next] = [Kind.read, Kind.serial, Kind.serial].map((kind) => order.enter(kind, 1));
-  order.depart(read, link, 0);
-  t.is(order.admit(hurried, link, 'hurried'), link);
-  t.true(followsRead(next));
-});
-
-test('a plain add seals a deletion also if a read is between them', (t) => {
-  const order = new CallOrder(() => {});
-  const link = {} as Parameters<CallOrder['depart']>[1];
-  const [deletion, read, add] = [Kind.alone, Kind.read, Kind.commuting].map((kind) => order.enter(kind, 1));
-  for (const call of [deletion, read]) order.depart(call, link, 0);
-  t.is(order.admit(add, link, 'add'), link);
-  t.true(deletion.isSealed);
 });

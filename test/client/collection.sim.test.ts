@@ -158,7 +158,7 @@ test('a pop or push whose reply is lost takes effect once, and its retry returns
     await other.pushLast(['a', 'b']);
     /** Starts a call, and drops all replies to its client until `meanwhile` has run. */
     const withLostReply = async <Result>(call: () => Promise<Result>, meanwhile: () => Promise<unknown>) => {
-      const { operations } = db.stats;
+      const { repeats } = db.stats;
       await pass(cluster, 1000);
       for (const name of cluster.names) world.cut(name, 'client', { oneWay: true });
       const result = call();
@@ -167,7 +167,7 @@ test('a pop or push whose reply is lost takes effect once, and its retry returns
       for (const name of cluster.names) world.reset(name, 'client');
       world.heal();
       await result;
-      t.true(db.stats.operations - operations > 1, 'the call was sent again');
+      t.true(db.stats.repeats > repeats, 'the call was sent again');
       return result;
     };
     const pop = (): Promise<string | undefined> => jobs.popFirst();

@@ -22,8 +22,8 @@ for (const way of ['request', 'answer'])
       await db.counter('visits').add(100n);
       const { operations } = db.stats;
       const deletion = db.counter('visits').delete();
-      // Its place and the survey count as one operation each.
-      while (db.stats.operations < operations + 3) await pass(cluster, 0.01);
+      // The survey counts as an operation too.
+      while (db.stats.operations < operations + 2) await pass(cluster, 0.01);
       (way === 'request' ? network.link('client', node) : network.link(node, 'client')).detour(300);
       while ((await other.counter('visits').get()) !== 0n);
       await other.counter('visits').add(1n);

@@ -140,7 +140,7 @@ test('a client whose counter is far behind loses one round trip, and no write', 
     for (const name of cluster.names) cluster.node(name).lamport?.observe(db.session.token + 2 * STAMP_WINDOW);
     await Promise.all([db.set('key', 'one'), db.set('key', 'two'), db.setMany([['other', 'three']])]);
     t.deepEqual(await Promise.all([db.get('key'), db.get('other')]), ['two', 'three']);
-    t.like(db.stats, { retries: 3, repeats: 0 });
+    t.like(db.stats, { retries: 2, repeats: 0 });
   }));
 
 test('a repeat waits while repeats have raised the clocks too fast', (t) =>

@@ -115,7 +115,7 @@ test('a signal option that is not an AbortSignal is refused at once, and leaks n
       () => db.cas('a', '1', '2', { signal }),
       () => db.quorumGet('a', { signal }),
       () => db.counter('a').add(1n, { signal }),
-      () => db.keys({ signal }).next(),
+      async () => db.keys({ signal }).next(),
     ]) {
       t.is((await fake.failure(call())).code, 'bad-request');
     }

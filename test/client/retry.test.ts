@@ -45,14 +45,22 @@ for (const code of [
   });
 }
 
-test('an operation fails long before its deadline if every replica answers unavailable', async (t) => {
+test('a call waits out a time in which every replica answers unavailable', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) refuse(server, 'unavailable');
+  const calls = Promise.all([db.set('a', '1', { timeoutMs: 10_000 }), db.get('a', { timeoutMs: 10_000 })]);
+  await fake.pass(5000);
+  for (const server of fake.cluster.servers) server.script = () => undefined;
+  t.deepEqual(await fake.settle(calls), [undefined, '1']);
+});
+
+test('without waitForMajority, a call fails long before its deadline if every replica answers unavailable', async (t) => {
+  const fake = new FakeWorld();
+  const db = await fake.connect({ waitForMajority: false });
+  for (const server of fake.cluster.servers) refuse(server, 'unavailable');
   const startMs = fake.world.nowMs;
-  const error = await fake.failure(db.set('a', '1', { timeoutMs: 10_000 }));
-  t.is(error.code, 'unavailable');
-  t.is(error.outcome, 'not-applied');
+  t.like(await fake.failure(db.set('a', '1', { timeoutMs: 10_000 })), { code: 'unavailable', outcome: 'not-applied' });
   t.true(fake.world.nowMs - startMs < 500);
   t.is(fake.cluster.requests.length, 6);
 });
@@ -173,8 +181,11 @@ test('a read leaves a node that has answered another call and then frozen', asyn
 test('a read does not leave such a node ahead of an earlier write to its key', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ repeatWrites: false, silentAfterMs: 5000 });
-  freezeAfterOneAnswer(fake, await coordinatorOf(fake, db, 'a'));
-  await fake.settle(Promise.allSettled([db.set('a', '0'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
+  const first = await coordinatorOf(fake, db, 'a');
+  let other = 'b';
+  while ((await coordinatorOf(fake, db, other)) !== first) other += 'b';
+  freezeAfterOneAnswer(fake, first);
+  await fake.settle(Promise.allSettled([db.set(other, '0'), db.set('a', '1'), db.get('a'), db.getMany(['a'])]));
   t.is(db.stats.retries, 0);
 });
 
@@ -239,6 +250,7 @@ test('requests that were not sent when their connection broke are sent elsewhere
   const first = await coordinatorOf(fake, db, 'a');
   first.script = () => 'handled';
   const sent = db.set('a', 'sent');
+  await fake.pass(0);
   const unsent = Array.from({ length: 5 }, (_, index) => db.set('a', `unsent ${index}`));
   await fake.pass(50);
   for (const session of first.sessions) session.connection.destroy();

@@ -18,6 +18,7 @@ test('no more than maxInFlight requests wait for replies on a connection, the ot
     return 'handled';
   };
   const calls = Array.from({ length: 100 }, (_, index) => db.set(`key:${index}`, 'x'));
+  await fake.pass(0);
   t.is(db.stats.queued, 92);
   t.is(db.stats.inProgress, 100);
   await fake.settle(Promise.all(calls));

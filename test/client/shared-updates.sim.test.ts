@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { MemDbError } from '@memdb/client';
+import { type MemDbError, Opcode } from '@memdb/protocol';
 import test from 'ava';
+import { FakeWorld } from '../harness/support/fake-world.js';
 import { clientOn, cutOff, failureOf, pass, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
@@ -153,10 +154,14 @@ for (const store of [0, 16, SPACE])
     }));
 
 test('updates whose time ends while their write is refused fail with that refusal', async (t) => {
-  const refusal = new MemDbError('memory-full', 'The node is full.');
-  await withClient({}, async (db, cluster) => {
-    db.cas = () => pass(cluster, 150).then(() => Promise.reject(refusal));
-    const fates = many(8, () => fateOf(db.json<number>().update('a', next, { timeoutMs: 200 })));
-    t.deepEqual(await Promise.all(fates), Array(8).fill('memory-full'));
-  });
+  const fake = new FakeWorld();
+  const db = await fake.connect();
+  for (const server of fake.cluster.servers)
+    server.script = (request) => {
+      if (request.opcode !== Opcode.cas) return undefined;
+      fake.world.at(fake.world.nowMs + 80, () => request.session.sendError(request, 'value-too-large'));
+      return 'handled';
+    };
+  const fates = many(8, () => fateOf(db.json<number>().update('a', next, { timeoutMs: 200 })));
+  t.deepEqual(await fake.settle(Promise.all(fates)), Array(8).fill('value-too-large'));
 });

@@ -177,7 +177,7 @@ for (const store of [16, SPACE]) {
       );
       cluster.world.at(cluster.world.nowMs + 1, () => cluster.crash(proposer));
       await pass(cluster, 0.01);
-      t.is(db.stats.inProgress, 128);
+      t.is(db.stats.inProgress - db.stats.queued, 128);
       const buyers = (await Promise.all(sales)).filter((fate) => fate !== 'out-of-bounds');
       t.deepEqual((await shop.list('jobs').range(0, -1)).sort(), buyers.sort());
       const { value, expiresAt } = await shop.getVersion('left');

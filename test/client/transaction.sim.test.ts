@@ -140,7 +140,7 @@ for (const store of [16, SPACE]) {
       const bank = storeOf(db, store);
       const commits = Array.from({ length: 300 }, (_, index) => bank.transaction((tx) => tx.set(`${index}`, 'x')));
       await pass(cluster, 0.01);
-      t.is(db.stats.inProgress, 128);
+      t.is(db.stats.inProgress - db.stats.queued, 128);
       await Promise.all(commits);
       t.is(await bank.get('299'), 'x');
     }));

@@ -62,6 +62,11 @@ export interface ClientOptions {
    */
   readonly repeatWrites?: boolean;
   /**
+   * Whether a call whose key has no majority is retried until its `timeoutMs`. Default true. With false it fails as `unavailable` once
+   * each replica has refused it twice, which suits a health check or a dashboard.
+   */
+  readonly waitForMajority?: boolean;
+  /**
    * Milliseconds after which the client leaves a node that owes an answer and says nothing, 6 to 60,000. Default 60. Raise it for
    * machines that pause.
    */
@@ -70,6 +75,8 @@ export interface ClientOptions {
   readonly token?: number | string;
   /** True to use TLS, or TLS settings such as the certificates to trust. Default: as in the URL, else plain TCP. */
   readonly tls?: boolean | TlsOptions;
+  /** For tools that show data to an operator: the client's calls make no key count as hot. Default false. */
+  readonly inspects?: boolean;
   /** The role of the access key. Default `client`; most of `db.admin` needs `admin`. */
   readonly role?: 'client' | 'admin';
 }
@@ -164,6 +171,8 @@ export interface WatchOptions {
    * kind is `collection`, so that every `put` has a value.
    */
   readonly collections?: boolean | undefined;
+  /** With false, the client's later calls do not wait for a watch from `'now'`. That suits a server whose other calls are unrelated. */
+  readonly holdCalls?: boolean | undefined;
   /** The watch fails when no node has answered for this many milliseconds. Default: it retries forever. */
   readonly timeoutMs?: number | undefined;
   /** Ends the watch with the error `aborted`. */
@@ -223,6 +232,7 @@ export interface Settings {
   readonly maxQueued: number;
   readonly maxRetainedBytes: number;
   readonly repeatWrites: boolean;
+  readonly waitForMajority: boolean;
   readonly silentAfterMs: number;
   readonly token: number;
 }

@@ -1,5 +1,4 @@
 import { type Client, connect, MemDbError } from '@memdb/client';
-import { INSPECTS } from '@memdb/client/tools';
 import type { ManagerOptions, SharedKey } from '../options.js';
 import { type World, waitFor } from '../platform/world.js';
 
@@ -111,7 +110,8 @@ export class ClusterLink {
     const { seeds, nodeTls, role, onConnected } = this.#options;
     const [key] = this.#keys;
     const options = { connectTimeoutMs: CONNECT_TIMEOUT_MS, timeoutMs: OPERATION_TIMEOUT_MS, tls: nodeTls ?? false };
-    const target = { seeds, role, ...options, ...(role === 'admin' && { [INSPECTS]: true }) };
+    const isOfDashboard = role === 'admin';
+    const target = { seeds, role, ...options, inspects: isOfDashboard, waitForMajority: !isOfDashboard };
     const client = key && (await connect({ ...target, key }).catch((error) => this.#onError(error)));
     if (client && !this.#isClosed && isSameKey(key, this.#keys[0])) {
       this.#client = client;

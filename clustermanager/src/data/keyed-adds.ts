@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { type Client, MemDbError, type OperationOptions } from '@memdb/client';
-import { ATTEMPT, type AttemptOption } from '@memdb/client/tools';
+import type { RelayedAttempt } from '@memdb/client/tools';
 import { clientOperationId, IDEMPOTENCY_RECORD_PREFIX, textBytes } from '@memdb/protocol';
 import { ADD_TIMEOUT_MS, IDEMPOTENCY_CACHE_TTL_MS, KEYED_ADDS_PER_MINUTE_MAX } from '../limits.js';
 import type { World } from '../platform/world.js';
@@ -20,8 +20,13 @@ export interface KeyedAdd {
   readonly request: string;
 }
 
+/** With `attempt`, an add is only that one. */
+interface AddLimits extends OperationOptions {
+  readonly attempt?: RelayedAttempt;
+}
+
 /** Makes one attempt of an add. It never rejects. */
-export type SendAdd = (options: OperationOptions & AttemptOption) => Promise<Answer>;
+export type SendAdd = (options: AddLimits) => Promise<Answer>;
 
 /** What the cluster keeps under an idempotency key: first a claim, and then the answer. */
 interface Claim {
@@ -85,7 +90,7 @@ export class KeyedAdds {
           continue;
         }
         const id = idOf(claim.sequence ?? seen.stamp, claim.session as string);
-        const answer = await send({ [ATTEMPT]: { id, isRepeated, skip: attempts++ } });
+        const answer = await send({ attempt: { id, isRepeated, skip: attempts++ } });
         if (answer.problem === undefined && answer.isRefusal !== true) return await this.#keep(name, request, answer);
         if (isSettled(answer, isRepeated)) {
           const isSpent = ['operation-forgotten', 'aborted'].includes(answer.problem?.code ?? '');

@@ -2,7 +2,6 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { CollectionEvent, WatchEvent } from '@memdb/client';
-import { HOLDS_NO_CALLS } from '@memdb/client/tools';
 import type { DataContext } from '../data/data-context.js';
 import { getDataKeys } from '../data/data-keys.js';
 import { streamWatchBatches, watchShutdownError } from '../data/watch-feed.js';
@@ -27,7 +26,7 @@ export async function* watchCall(
   { values, signal }: HandlerContext,
 ): AsyncGenerator<Response, void, undefined> {
   try {
-    const options = { prefix, from, counters, collections, signal, [HOLDS_NO_CALLS]: true };
+    const options = { prefix, from, counters, collections, signal, holdCalls: false };
     const watch = (await getDataKeys(context, { principal: principalOfCall({ values }), space })).watch(options);
     for await (const events of streamWatchBatches(context, watch, values.get(callerKey))) {
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };

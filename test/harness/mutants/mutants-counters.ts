@@ -51,8 +51,8 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'An add without options needs only one replica.',
     workload: 'counters',
     file: 'clients/typescript/dist/calls/counter.js',
-    find: "this.#consistency ?? 'serial');\n",
-    replace: "this.#consistency ?? 'one');\n",
+    find: '? context.level : Consistency.quorum',
+    replace: '? context.level : Consistency.one',
   },
   {
     name: 'counter-read-trusts-one-vote',

@@ -62,8 +62,8 @@ export const STAGED_MUTANTS: readonly Mutant[] = [
     name: 'slow-read-leaves-every-node',
     why: 'A client abandons a slow read at each node in turn.',
     test: 'test/client/retry.test.ts',
-    file: 'clients/typescript/dist/dispatch/dispatcher.js',
-    find: 'operation.leftLink?.isSilent === false',
+    file: 'clients/typescript/dist/dispatch/avoidance.js',
+    find: 'call.leftLink?.isSilent === false',
     replace: 'false',
   },
   {

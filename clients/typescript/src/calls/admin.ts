@@ -18,7 +18,6 @@ import {
   type LockSendersReport,
   type LocksReport,
   MemDbError,
-  Namespace,
   Opcode,
   ownCopy,
   type ReportedConnection,
@@ -32,17 +31,10 @@ import {
 } from '@memdb/protocol';
 import type { TopologyDescription } from '../cluster/topology.js';
 import type { KeysOptions, KillOptions, OperationOptions } from '../options.js';
-import {
-  nodeRequest,
-  type PreparedRequest,
-  readNothing,
-  scanRequest,
-  type Target,
-} from '../request/prepared-request.js';
 import type { Stamp } from '../request/quorum-result.js';
+import { nodeRequest, ownersOf, type Request, readNothing, scanRequest, type Target } from '../request/request.js';
 import { bytesOf, readText } from '../request/text.js';
 import { checkedOptions, prefixOf } from './arguments.js';
-import { checkOptions } from './call-options.js';
 import type { Calls } from './calls.js';
 import { SCAN_START } from './key-scan.js';
 
@@ -184,7 +176,7 @@ export class Admin {
 
   /** The first locks with a prefix that a node stores. `clusterLocks` has those of all nodes, with their holders. */
   async locks(node: number, prefix: Uint8Array, options?: OperationOptions): Promise<LocksReport> {
-    return this.#send(nodeRequest(node, Opcode.locks, prefix, readJson<LocksReport>), options);
+    return this.#send(nodeRequest(node, Opcode.locks, Uint8Array.from(prefix), readJson<LocksReport>), options);
   }
 
   /** For each holder of a ticket, the address from which a node has received it, or null. */
@@ -204,7 +196,7 @@ export class Admin {
   async usage(asked: UsageRequest, options?: OperationOptions): Promise<UsagePage> {
     const { database = 0, place } = asked;
     const target: Target = isAtomicDatabase(database)
-      ? { kind: 'owners', name: { namespace: Namespace.key, key: databaseKeyPrefix(database) }, skip: 0 }
+      ? ownersOf(databaseKeyPrefix(database))
       : { kind: 'partition', partition: place.partition };
     const body = encodeUsageRequest(asked);
     return this.#send({ opcode: Opcode.usage, body, target, read: readJson<UsagePage> }, options);
@@ -263,15 +255,14 @@ export class Admin {
     return this.#send(request, options);
   }
 
-  #send<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
-    checkOptions('this call', options);
-    return this.#calls.prepared(request, options);
+  #send<Result>(request: Request<Result>, options: OperationOptions | undefined): Promise<Result> {
+    return this.#calls.ask(request, options);
   }
 }
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-export function statusRequest(node: number | undefined): PreparedRequest<Record<string, unknown>> {
+export function statusRequest(node: number | undefined): Request<Record<string, unknown>> {
   return nodeRequest(node, Opcode.status, NO_BYTES, readJson);
 }
 

@@ -1,6 +1,7 @@
 import { isDate, isPromise } from 'node:util/types';
 import {
   ALL_REPLIES,
+  briefCopy,
   KEY_BYTES_HARD_MAX,
   type MemDbError,
   QUORUM_REPLIES,
@@ -25,7 +26,7 @@ function adviceForContent(content: unknown): string {
   return ' Store other values with db.json().set(key, value), and make a key of several parts with keyOf.';
 }
 
-export function sizeErrorOf(value: Value): MemDbError | undefined {
+function sizeErrorOf(value: Value): MemDbError | undefined {
   // A character takes at most three bytes, so only values near the limit need to be measured.
   if (value.length * 3 <= VALUE_BYTES_HARD_MAX) return undefined;
   return byteLength(value) > VALUE_BYTES_HARD_MAX ? valueTooLarge() : undefined;
@@ -43,11 +44,20 @@ export function checkedBytes(content: Key | Value): Uint8Array {
   return bytesOf(checkedContent(content));
 }
 
-/** Like `checkedKeyBytes`, but short text stays text. Hot path. */
-export function checkedKey(name: Key): Key {
-  const isSurelyValid =
-    typeof name === 'string' && isValidKeyLength(3 * name.length) && typeErrorOf(name) === undefined;
-  return isSurelyValid ? name : checkedKeyBytes(name);
+/** Like `checkedContent`, but copies bytes, since a program may change those once its call has returned. Hot path. */
+export function ownValue(value: Value): Value {
+  checkedContent(value);
+  return typeof value === 'string' ? value : briefCopy(value, 0, value.length);
+}
+
+/** Like `ownValue`, for a key. Reads and deletions allow longer ones, which older nodes may have stored. Hot path. */
+export function ownKey(name: Key, isStored = true): Key {
+  const problem = typeErrorOf(name);
+  if (problem !== undefined) throw problem;
+  // A character takes at most three bytes, so short text need not be measured.
+  const length = 3 * name.length <= KEY_BYTES_HARD_MAX ? name.length : byteLength(name);
+  if (!isValidKeyLength(length, isStored)) throw keyLengthError(length);
+  return typeof name === 'string' ? name : ownBytesOf(name);
 }
 
 /** Converts the key of a serial operation to bytes, without copying a byte array. Throws MemDbError if it is invalid. */

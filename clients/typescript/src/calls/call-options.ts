@@ -23,10 +23,12 @@ const OF_CONNECT: Readonly<Record<Exclude<keyof ConnectOptions, keyof OperationO
   maxInFlight: true,
   maxQueued: true,
   repeatWrites: true,
+  waitForMajority: true,
   silentAfterMs: true,
   maxRetainedBytes: true,
   token: true,
   tls: true,
+  inspects: true,
   role: true,
   seeds: true,
   key: true,
@@ -61,7 +63,7 @@ const RULES: Readonly<Record<CallKind, CallRules>> = {
   'a set': { names: ['consistency', ...EXPIRY] },
   'a deletion': { names: ['consistency'] },
   'a conditional write': { names: [...EXPIRY, 'consistency'], met: UP_TO_SERIAL },
-  change: { names: ['consistency'], met: UP_TO_SERIAL },
+  change: { names: ['consistency', 'attempt'], met: UP_TO_SERIAL },
   'a call on a collection': { names: ['consistency'], met: UP_TO_SERIAL },
   'a transaction': { names: ['consistency'], met: UP_TO_SERIAL },
   'a listing': { names: ['prefix', 'consistency'], met: UP_TO_QUORUM },
@@ -71,14 +73,17 @@ const RULES: Readonly<Record<CallKind, CallRules>> = {
     met: UP_TO_QUORUM,
   },
   deleteRange: { names: ['prefix', 'start', 'end', 'consistency'] },
-  'a watch': { names: ['prefix', 'from', 'counters', 'collections', 'consistency'], met: UP_TO_QUORUM },
+  'a watch': { names: ['prefix', 'from', 'counters', 'collections', 'holdCalls', 'consistency'], met: UP_TO_QUORUM },
   'db.counter': { names: ['consistency', ...EXPIRY] },
-  'an add to a counter': { names: ['consistency'] },
-  tryAdd: { names: ['max', 'consistency'], met: UP_TO_SERIAL },
+  'an add to a counter': { names: ['consistency', 'attempt'] },
+  tryAdd: { names: ['max', 'consistency', 'attempt'], met: UP_TO_SERIAL },
   'a lock': { names: ['leaseMs', 'consistency'], met: UP_TO_SERIAL },
   'this call': { names: [] },
   connect: { names: Object.keys(OF_CONNECT) },
 };
+
+/** Only MemDB's own tools pass these, so no message offers them. */
+const OF_TOOLS = ['ports', 'attempt'];
 
 const ALL_NAMES: readonly string[] = [
   ...new Set(['timeoutMs', 'signal', ...Object.values(RULES).flatMap(({ names }) => names)]),
@@ -100,7 +105,7 @@ export function checkOptions(call: CallKind, options: object | undefined): void 
     throw badArgument(`${call} cannot give the consistency '${consistency}'. ${CONSISTENCY_ADVICE}`);
 }
 
-/** The options of a call, with the `timeoutMs` and `signal` of its handle unless it has its own. Hot path. */
+/** The options of a call, with the `timeoutMs` and `signal` of its handle unless it has its own. */
 export function withLimitsOf<Options extends object | undefined>(
   handle: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } | undefined,
   options: Options,
@@ -146,7 +151,7 @@ const FOREIGN_OPTIONS: readonly (readonly [names: RegExp, advice: string])[] = [
 ];
 
 function refusalOf(call: CallKind, name: string): string {
-  const taken = [...RULES[call].names.filter((one) => one !== 'ports'), 'timeoutMs', 'signal'].join(', ');
+  const taken = [...RULES[call].names.filter((one) => !OF_TOOLS.includes(one)), 'timeoutMs', 'signal'].join(', ');
   if (ALL_NAMES.includes(name))
     return `${call} does not take the option ${name}. ${ADVICE.get(name) ?? `It takes ${taken}.`}`;
   const [, advice] = FOREIGN_OPTIONS.find(([foreign]) => foreign.test(name)) ?? [];

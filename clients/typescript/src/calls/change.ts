@@ -3,18 +3,19 @@ import {
   type ChangeCondition,
   type ChangeEffect,
   type ChangeExpiry,
+  decodeCasReply,
   decodeChangeReply,
   encodeKeyChange,
   type KeyChange,
   Opcode,
-  type SerialRequest,
   type WireStamp,
 } from '@memdb/protocol';
 import type { Key, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
+import { type Lifetime, SerialKeyRequest } from '../request/key-requests.js';
+import type { ReadBody, Request } from '../request/request.js';
 import { textOf } from '../request/text.js';
-import { checkedBytes, otherFieldsOf } from './arguments.js';
-import { type SerialOperation, serialKeyOperation } from './serial-operation.js';
+import { checkedBytes, otherFieldsOf, ownKeyBytes, ownValue } from './arguments.js';
 import { checkExpiryMs, checkTtlMs } from './settings.js';
 
 /** An atomic, conditional update of one key; see `db.change`. */
@@ -66,10 +67,10 @@ export const INT64_MIN: bigint = -(2n ** 63n);
 export const INT64_MAX: bigint = 2n ** 63n - 1n;
 const CHANGE_FIELD_NAMES: readonly string[] = ['if', 'then', 'expiry'];
 
-/** Validates the arguments of `db.change` (a conditional update) and builds its operation. Throws MemDbError. */
-export function changeOperation(name: Key, change: Change): SerialOperation {
+/** Validates the arguments of `db.change` and builds its request. Throws MemDbError. */
+export function changeRequest(name: Key, change: Change): Request<ChangeResult> {
   const { wire, ttlMs } = checkedChange(change);
-  return wireChangeOperation(name, wire, { ttlMs });
+  return wireChangeRequest(name, wire, { ttlMs, expiresAtMs: 0 }, changeReplyDecoder(change));
 }
 
 /** Throws MemDbError for an invalid change. */
@@ -96,14 +97,38 @@ export function checkedChange(change: Change): { readonly wire: KeyChange; reado
   return { wire, ttlMs };
 }
 
-/** Builds the operation for a conditional update given in wire format. A nonzero `expiry` overrides the update's. */
-export function wireChangeOperation(
+/** Builds the request for a change in wire format. A `lifetime` overrides its expiry. */
+export function wireChangeRequest<Result>(
   name: Key,
   change: KeyChange,
-  { ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'ttlMs' | 'expiresAtMs'>,
-): SerialOperation {
-  const request = { expected: undefined, value: encodeKeyChange(change), ttlMs, expiresAtMs };
-  return serialKeyOperation(Opcode.change, name, request, typeof name === 'string');
+  lifetime: Lifetime,
+  read: ReadBody<Result>,
+): Request<Result> {
+  return new SerialKeyRequest(Opcode.change, ownKeyBytes(name), encodeKeyChange(change), lifetime, read);
+}
+
+/** Builds the request for a compare-and-set of a stored key. Throws MemDbError. Hot path. */
+export function casRequest<Result>(
+  name: Key,
+  expected: Value | undefined,
+  next: Value | undefined,
+  lifetime: Lifetime,
+  read: ReadBody<Result>,
+): Request<Result> {
+  const value = next === undefined ? undefined : ownValue(next);
+  return new SerialKeyRequest(
+    Opcode.cas,
+    ownKeyBytes(name),
+    value,
+    lifetime,
+    read,
+    expected === undefined ? undefined : ownValue(expected),
+  );
+}
+
+/** Reads whether a `cas` was applied. */
+export function readCasVerdict(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  return decodeCasReply(bytes, view, start, end).applied;
 }
 
 /** Returns a function that decodes the reply to a `db.change` request into a `ChangeResult`. */

@@ -1,16 +1,16 @@
 import {
-  type AnsweredRange,
   appendSerialRequest,
   briefCopy,
+  COMMANDS_REPLY_FIXED_BYTES,
   type CommandsReply,
   type CommandWords,
   decodeCommandsReply,
-  decodeResp,
+  decodeRespAt,
   encodeMessage,
   type Message,
   Namespace,
   Opcode,
-  type OperationId,
+  type OutgoingBuffer,
   ProtocolError,
   type RespValue,
   stampCounter,
@@ -19,16 +19,19 @@ import {
   type WireStamp,
 } from '@memdb/protocol';
 import type { Key, OperationOptions, Value } from '../options.js';
+import type { Kind } from '../order/place.js';
 import { commandsTooLargeError } from '../request/failures.js';
-import type { PreparedRequest, ReadBody, RequestBody } from '../request/prepared-request.js';
+import { WITH_ANSWERED_BYTES_MAX } from '../request/key-requests.js';
+import { type AttemptId, type Owners, ownersOf, type ReadBody, type Request } from '../request/request.js';
 import { byteLength } from '../request/text.js';
-import { checkedKeyBytes } from './arguments.js';
+import { ownKeyBytes } from './arguments.js';
 import type { Calls } from './calls.js';
-import { type SerialOperation, WITH_ANSWERED_BYTES_MAX } from './serial-operation.js';
 
 /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
 const COMMANDS_BYTES_MAX: number = VALUE_BYTES_HARD_MAX - 32;
 const RESP_VERSION = 2;
+/** In the body of a reply: the number of the commands' replies, and behind that each with its length. */
+const FIRST_REPLY_OFFSET: number = COMMANDS_REPLY_FIXED_BYTES + 4;
 
 export interface RelayOptions extends OperationOptions {
   /** Whether the commands run inside the space at the key. */
@@ -41,68 +44,61 @@ export async function runCommands(
   name: Key,
   commands: readonly CommandWords[],
   isWrite: boolean,
-  options: RelayOptions | undefined,
+  options: RelayOptions = {},
 ): Promise<CommandsReply> {
-  const key = ownCopyOf(checkedKeyBytes(name));
-  if (isWrite) return calls.serial(executeOperation(key, commands, options?.space), options, decodeCommandsReply);
-  return calls.prepared(queryRequest(key, commands, decodeCommandsReply, options?.space), options);
+  const own = commands.map((words) => words.map((word) => briefCopy(word, 0, word.length)));
+  const request = new CommandsRequest(
+    ownersOf(ownKeyBytes(name)),
+    options.space === true,
+    own,
+    isWrite,
+    decodeCommandsReply,
+  );
+  return calls.send(request, calls.context('this call', { timeoutMs: options.timeoutMs, signal: options.signal }));
 }
 
 /** A Redis command with its keys. Text is encoded as late as it is sent, straight into the connection's buffer. */
 export type Words = readonly Value[];
 
-/**
- * Builds the serial operation for commands that may write. Nobody may change the bytes of `key`. Throws MemDbError for a bad key or too
- * many bytes. Hot path.
- */
-export function executeOperation(
-  key: Uint8Array,
-  commands: readonly Words[],
-  isSpace = false,
-  isConditional = false,
-): SerialOperation {
-  const isShort = checkedKeyBytes(key).length + checkedSizeOf(commands) <= WITH_ANSWERED_BYTES_MAX;
-  const own = ownWordsOf(commands, key);
-  const encode: SerialOperation['encode'] = (id, isRepeated, range) =>
-    bodyOf(key, own, id, isShort ? range : undefined, isRepeated);
-  const opcode = isSpace ? Opcode.spaceExecute : Opcode.execute;
-  return { opcode, namespace: Namespace.key, key, encode, isConditional };
-}
+/** Redis commands that run in one step on one stored key. Nobody may change the arrays or the bytes that it gets. Hot path. */
+export class CommandsRequest<Result> implements Request<Result> {
+  readonly opcode: Opcode;
+  readonly target: Owners;
+  readonly read: ReadBody<Result>;
+  readonly hasEffect: boolean;
+  readonly hasId: boolean;
+  readonly commands: readonly Words[];
+  readonly isShort: boolean;
+  isConditional = false;
+  kind: Kind | undefined = undefined;
+  innerKeys: readonly Key[] | undefined = undefined;
 
-/** Likewise, the request for commands that only read. */
-export function queryRequest<Result>(
-  key: Uint8Array,
-  commands: readonly Words[],
-  read: ReadBody<Result>,
-  isSpace = false,
-): PreparedRequest<Result> {
-  const name = { namespace: Namespace.key, key: checkedKeyBytes(key) };
-  checkedSizeOf(commands);
-  return {
-    opcode: isSpace ? Opcode.spaceQuery : Opcode.query,
-    body: bodyOf(key, ownWordsOf(commands, key), undefined, undefined, false),
-    target: { kind: 'owners', name, skip: 0 },
-    read,
-  };
-}
+  /** Throws MemDbError for too many bytes. */
+  constructor(target: Owners, isSpace: boolean, commands: readonly Words[], isWrite: boolean, read: ReadBody<Result>) {
+    if (isWrite) this.opcode = isSpace ? Opcode.spaceExecute : Opcode.execute;
+    else this.opcode = isSpace ? Opcode.spaceQuery : Opcode.query;
+    this.target = target;
+    this.read = read;
+    this.hasEffect = this.hasId = isWrite;
+    this.commands = commands;
+    this.isShort = target.key.length + checkedSizeOf(commands) <= WITH_ANSWERED_BYTES_MAX;
+  }
 
-function bodyOf(
-  key: Uint8Array,
-  commands: readonly Words[],
-  id: OperationId | undefined,
-  answered: AnsweredRange | undefined,
-  isRepeated: boolean,
-): RequestBody {
-  return (out) => {
-    const namespace = Namespace.key;
-    appendSerialRequest(
-      out,
-      { namespace, key, ttlMs: 0, expiresAtMs: 0, id, answered, isRepeated, expected: undefined, value: undefined },
-      false,
-    );
+  body(out: OutgoingBuffer, attempt: AttemptId | undefined): void {
+    const head = {
+      namespace: Namespace.key,
+      key: this.target.key,
+      ttlMs: 0,
+      id: attempt?.id,
+      answered: this.isShort ? attempt?.answered : undefined,
+      isRepeated: attempt?.isRepeated === true,
+      expected: undefined,
+      value: undefined,
+    };
+    appendSerialRequest(out, head, false);
     const versionAt = out.reserve(1);
     out.bytes[versionAt] = RESP_VERSION;
-    for (const words of commands) {
+    for (const words of this.commands) {
       const countAt = out.reserve(4);
       out.view.setUint32(countAt, words.length, true);
       for (const word of words) {
@@ -112,18 +108,7 @@ function bodyOf(
         out.view.setUint32(at, out.end - at - 4, true);
       }
     }
-  };
-}
-
-function ownCopyOf(bytes: Uint8Array): Uint8Array {
-  return briefCopy(bytes, 0, bytes.length);
-}
-
-/** A program may change its bytes once the call has returned. */
-function ownWordsOf(commands: readonly Words[], key: Uint8Array): readonly Words[] {
-  return commands.map((words) =>
-    words.map((word) => (typeof word === 'string' || word === key ? word : ownCopyOf(word))),
-  );
+  }
 }
 
 /** At least the bytes of the encoded commands. A character takes at most three, so short text need not be measured. */
@@ -142,21 +127,39 @@ function checkedSizeOf(commands: readonly Words[]): number {
 
 /** The reply to a `query` or `execute`. */
 export interface StepReply {
-  /** Whether the key was written. `SerialCall` needs it: a reply without a write does not count once a retry was sent. */
-  readonly applied: boolean;
   /** The stamp of the key after the commands. */
   readonly stamp: WireStamp;
   /** One for each command, or none if their guard has failed. */
   readonly replies: readonly RespValue[];
 }
 
+/** The replies share one copy of their bytes. Hot path. */
 export function readStepReply(bytes: Uint8Array, view: DataView, start: number, end: number): StepReply {
-  const { applied, replies } = decodeCommandsReply(bytes, view, start, end);
-  const stamp = { counter: stampCounter(view, start), node: stampNode(view, start) };
-  return { applied, stamp, replies: replies.map(decodeResp) };
+  if (end - start < FIRST_REPLY_OFFSET) throw cutReplyError(start);
+  const own = briefCopy(bytes, start, end);
+  const replies: RespValue[] = [];
+  for (let at = FIRST_REPLY_OFFSET, left = view.getUint32(start + at - 4, true); left > 0; left--) {
+    const next = at + 4 + (at + 4 > own.length ? 0 : view.getUint32(start + at, true));
+    if (next > own.length) throw cutReplyError(start + at);
+    replies.push(decodeRespAt(own, at + 4, next));
+    at = next;
+  }
+  return { stamp: { counter: stampCounter(view, start), node: stampNode(view, start) }, replies };
 }
 
-export function publishRequest(message: Message): PreparedRequest<number> {
+/** The reply to a single command, which still lies in `bytes`. Hot path. */
+export function readOnlyReply(bytes: Uint8Array, view: DataView, start: number, end: number): RespValue {
+  const at = start + FIRST_REPLY_OFFSET + 4;
+  if (at > end || view.getUint32(at - 8, true) !== 1 || view.getUint32(at - 4, true) !== end - at)
+    throw new ProtocolError('bad-request', start, 'one command has not got one reply');
+  return decodeRespAt(bytes, at, end);
+}
+
+function cutReplyError(at: number): ProtocolError {
+  return new ProtocolError('bad-request', at, 'the reply to commands is cut');
+}
+
+export function publishRequest(message: Message): Request<number> {
   return {
     opcode: Opcode.publish,
     body: encodeMessage(message),

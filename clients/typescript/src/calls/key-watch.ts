@@ -1,8 +1,9 @@
 import { keyHash, MemDbError, Namespace, type WatchNews, WatchState } from '@memdb/protocol';
 import type { WatchOptions } from '../options.js';
+import { Domain } from '../order/place.js';
 import type { ClientPorts } from '../ports.js';
+import type { CallContext, Lane } from '../request/call-context.js';
 import { abortedBeforeStartError, badArgument } from '../request/failures.js';
-import { LANE, type Lane } from '../request/operation.js';
 import { backoffMs, pause } from '../request/retry.js';
 import { withCall } from '../request/tracing.js';
 import { checkSignal, prefixOf } from './arguments.js';
@@ -19,9 +20,6 @@ const BACKOFF_FIRST_MS = 20;
 const BACKOFF_MAX_MS = 1000;
 const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
-/** An option for gateways, whose other calls have nothing to do with the watch: with `from: 'now'` they do not wait for it. */
-export const HOLDS_NO_CALLS: unique symbol = Symbol('holds no calls');
-
 /**
  * An async iterator over changes of keys, returned by `db.watch`. It fetches more events only when the program has
  * consumed the previous ones, so a slow consumer costs no memory, here or on a node. If a node fails, it uses another.
@@ -36,7 +34,8 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   readonly #state: WatchState;
   readonly #source: WatchSource;
   readonly #signal: AbortSignal | undefined;
-  readonly #lane: Lane | undefined;
+  /** Of its requests, which keep no order with the program's calls. */
+  readonly #context: CallContext;
   readonly #timeoutMs: number;
   /**
    * Selects the node to poll. It starts as a hash of the prefix, so that watches of one prefix share a node, which
@@ -60,9 +59,10 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   /** Only a program's watch from `now` contacts the cluster at once. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, source: WatchSource, lane?: Lane) {
     checkOptions('a watch', options);
-    const { from, counters = false, collections = false, signal, timeoutMs } = options;
+    const { from, counters = false, collections = false, holdCalls = true, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
     if (typeof collections !== 'boolean') throw badArgument('collections is true or false.');
+    if (typeof holdCalls !== 'boolean') throw badArgument('holdCalls is true or false.');
     if (signal !== undefined) checkSignal(signal);
     const prefix = prefixOf(options);
     this.#calls = calls;
@@ -70,25 +70,25 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined, collections);
     this.#token = this.#state.token;
     this.#source = source;
-    this.#lane = lane;
+    this.#context = calls.context('this call').with({ signal: this.#stopper.signal, isOrdered: false, lane });
     this.#signal = signal;
     this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
     this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
     if (this.#token === 'now' && lane === undefined && signal?.aborted !== true)
-      this.#lastNextCall = this.#takePlace(HOLDS_NO_CALLS in options ? undefined : calls.holdLaterCalls());
+      this.#lastNextCall = this.#takePlace(holdCalls && !calls.isClosed);
   }
 
   /** Asks where the logs end. If that takes too long, or fails, the moment of the call is lost, and the watch begins with a gap. */
-  async #takePlace(releaseCalls: (() => void) | undefined): Promise<void> {
+  async #takePlace(holdsCalls: boolean): Promise<void> {
+    using hold = holdsCalls ? this.#calls.reserveIn(Domain.watches, this.#context) : undefined;
     const { clock } = this.#ports;
     const lostMs = clock.monotonicMs() + this.#calls.timeoutOf(undefined) / 2;
     const giveUp = (): void => {
       this.#state.beginWithGap();
-      releaseCalls?.();
+      hold?.release();
     };
     try {
       await this.#fetchEvents(() => clock.monotonicMs() >= lostMs && giveUp());
-      releaseCalls?.();
     } catch (error) {
       this.#earlyFailure = error;
       giveUp();
@@ -186,8 +186,9 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
       const leftMs = endMs - clock.monotonicMs();
       const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
       const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + LONG_POLL_GRACE_MS)));
+      const context = this.#context.with({ timeoutMs, waitsForMajority: false });
       try {
-        const reply = await this.#source(request, this.#senderWithin(timeoutMs), { timeoutMs, signal });
+        const reply = await this.#source(request, this.#senderWithin(context), context);
         this.#isAnswered = true;
         return this.#state.take(reply);
       } catch (error) {
@@ -204,12 +205,12 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     return [];
   }
 
-  #senderWithin(timeoutMs: number): SendPoll {
+  #senderWithin(context: CallContext): SendPoll {
     const target = { kind: 'partition', partition: this.#partition } as const;
     return (opcode, body, read) =>
       this.#calls.sendLongPoll(
         { opcode, body, target, isLongPoll: true, read },
-        { timeoutMs, [LANE]: this.#lane },
+        context,
         this.#stopper,
         !this.#isAnswered,
       );

@@ -14,11 +14,11 @@ import {
   type WireSegment,
   type WireSnapshot,
 } from '@memdb/protocol';
-import { nodeRequest, type PreparedRequest, readNothing } from '../request/prepared-request.js';
+import { nodeRequest, type Request, readNothing } from '../request/request.js';
 import { readJson } from './admin.js';
 
 /** Sends a request to the node that holds the snapshot. */
-export type SendToNode = <Result>(request: PreparedRequest<Result>) => Promise<Result>;
+export type SendToNode = <Result>(request: Request<Result>) => Promise<Result>;
 
 /** One segment of the log in a `NodeSnapshot`. */
 export type SnapshotSegment = WireSegment;

@@ -32,9 +32,6 @@ const RETAINED_BYTES_MIN = 65_536;
 export const TIMER_DELAY_MS_MAX: number = 2 ** 31 - 1;
 const INTEGER_OPTION_MAX = 2 ** 31 - 1;
 
-/** An option of `connect` for tools that show data to an operator: the client's calls make no key count as hot. */
-export const INSPECTS: unique symbol = Symbol('inspects');
-
 /** Checks the options and fills in defaults. Throws MemDbError `bad-request`. */
 export function settingsOf(options: ClientOptions): Settings {
   checkOptions('connect', options);
@@ -44,14 +41,15 @@ export function settingsOf(options: ClientOptions): Settings {
   if (role !== 'client' && role !== 'admin') throw badArgument(`role must be 'client' or 'admin', not ${role}.`);
   const consistency = options.consistency ?? 'quorum';
   encodeConsistency(consistency);
-  const { zone, keyPrefix = '', repeatWrites = true } = options;
+  const { zone, keyPrefix = '', repeatWrites = true, waitForMajority = true } = options;
   if (typeof repeatWrites !== 'boolean') throw badArgument('repeatWrites is true or false.');
+  if (typeof waitForMajority !== 'boolean') throw badArgument('waitForMajority is true or false.');
   if (typeof keyPrefix !== 'string') throw badArgument("keyPrefix is text, such as 'shop:'.");
   if (zone !== undefined && (typeof zone !== 'string' || zone === '')) {
     throw badArgument(`zone must be the name of a zone, as in node.zone, not ${JSON.stringify(zone)}.`);
   }
   return {
-    features: FEATURES_KNOWN | (INSPECTS in options ? Feature.inspects : 0),
+    features: FEATURES_KNOWN | (options.inspects === true ? Feature.inspects : 0),
     zone,
     keyPrefix,
     timeoutMs: integerOptionInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),
@@ -80,6 +78,7 @@ export function settingsOf(options: ClientOptions): Settings {
       INTEGER_OPTION_MAX,
     ),
     repeatWrites,
+    waitForMajority,
     silentAfterMs: integerOptionInRange('silentAfterMs', options.silentAfterMs, DEFAULT_SILENT_AFTER_MS, 6, 60_000),
     token,
   };

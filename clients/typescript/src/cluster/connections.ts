@@ -235,8 +235,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   onUp(node: NodeEntry, link: Link, isFirst: boolean): void {
     if (!isFirst) this.#statistics.reconnects++;
     this.zones.onUp(node, link);
-    // Before the event, since calls made by a listener must not overtake the parked operations.
-    this.#dispatcher.dispatchParkedOperations();
+    this.#dispatcher.dispatchParkedCalls();
     if (node.ready.length === 1) this.#emitNodeEvent(node, 'up', undefined);
     this.#startOrStopSeedSearch();
     this.#dialError = undefined;
@@ -253,7 +252,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (wasUp) this.#statistics.connectionsLost++;
     if (wasUp && node.ready.length === 0) this.#emitNodeEvent(node, 'down', error);
     if (isPermanent(error)) this.#events.emit('error', error);
-    if (this.isKeyRefused) this.#dispatcher.failParkedOperations();
+    if (this.isKeyRefused) this.#dispatcher.failParkedCalls();
     if (!wasUp) this.#refreshTopologyFromAnyNode();
     this.#startOrStopSeedSearch();
     this.#finishConnectIfAllNodesTried();
@@ -309,7 +308,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
       return;
     }
     if (known === undefined && this.#topology !== undefined) {
-      this.#dispatcher.onClusterReset();
+      this.#dispatcher.era++;
       const formerClusterId = this.#topology.clusterId;
       this.#events.emit('reset', { formerClusterId, clusterId: formatUuid(topology.clusterId) });
     }
@@ -336,8 +335,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     const fresh = [...this.#nodes.values()].filter((node) => !this.#dialers.has(node));
     for (const node of fresh) this.#dialers.set(node, this.#newDialers(node));
     this.#reuseSeedLinks();
-    // Those that have waited for a topology take their places before any new call.
-    if (known === undefined) this.#dispatcher.dispatchParkedOperations();
+    if (known === undefined) this.#dispatcher.dispatchParkedCalls();
     for (const node of [...fresh, ...moved]) for (const dialer of this.#dialersOf(node)) dialer.dial();
     // Another node may have taken the address of one that is gone.
     if (isNew)

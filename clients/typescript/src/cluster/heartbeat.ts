@@ -3,7 +3,7 @@ import { Alarm } from '../connection/alarm.js';
 import type { Link, LinkContext } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { connectionLostError } from '../request/failures.js';
-import { PING } from '../request/prepared-request.js';
+import { PING } from '../request/request.js';
 
 const HEARTBEAT_INTERVAL_MS = 1000;
 /** A connection is closed after this many heartbeat intervals without an answer to a ping. */

@@ -3,13 +3,13 @@ import { Alarm } from '../connection/alarm.js';
 import type { Link } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Timers } from '../ports.js';
-import type { PreparedRequest } from '../request/prepared-request.js';
+import type { Request } from '../request/request.js';
 
 const TIMEOUT_MS = 1000;
 /** Pause between topology requests, to avoid a busy loop while nodes still have the old topology or none. */
 const PAUSE_MS = 100;
 
-const TOPOLOGY_REQUEST: PreparedRequest = {
+const TOPOLOGY_REQUEST: Request = {
   opcode: Opcode.topology,
   body: new Uint8Array(0),
   target: { kind: 'any' },

@@ -2,7 +2,7 @@ import { RoundTripTime, rankZones } from '@memdb/protocol';
 import type { Link, LinkContext } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { NodeEntry } from '../dispatch/routes.js';
-import { PING } from '../request/prepared-request.js';
+import { PING } from '../request/request.js';
 
 /** A zone's first measurement is the best of this many pings, one after the other. */
 const FIRST_PINGS = 3;
@@ -80,19 +80,16 @@ export class ZoneDistances {
 
   #ping(zone: Zone, link: Link): void {
     if (this.#zones.size < 2 || zone.isPinging || !link.canPing) return;
-    const { clock, timers } = this.#context.ports;
+    const { clock } = this.#context.ports;
     const sentMs = clock.monotonicMs();
     const onAnswer = (): void => {
       zone.roundTrip.addSample(clock.monotonicMs() - sentMs);
       zone.pings++;
-      // The dispatcher is in the middle of an update when it ends an operation.
-      timers.endOfTurn(() => {
-        zone.isPinging = false;
-        if (zone.pings < FIRST_PINGS) this.#ping(zone, link);
-        if (zone.pings !== FIRST_PINGS) return;
-        this.#updateRoutes();
-        this.#onFirstMeasured();
-      });
+      zone.isPinging = false;
+      if (zone.pings < FIRST_PINGS) this.#ping(zone, link);
+      if (zone.pings !== FIRST_PINGS) return;
+      this.#updateRoutes();
+      this.#onFirstMeasured();
     };
     zone.isPinging = true;
     this.#dispatcher.sendInternalRequest(link, PING, PING_TIMEOUT_MS, onAnswer, () => {

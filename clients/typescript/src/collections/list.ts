@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/protocol';
 import { Scan } from '../calls/scan.js';
 import type { OperationOptions, Value } from '../options.js';
-import { readNothing } from '../request/prepared-request.js';
+import { readNothing } from '../request/request.js';
 import { Collection, type CollectionScan, SCAN_PAGE_ELEMENTS } from './collection.js';
 import { arrayOf, optional, readBytes, readNumber } from './replies.js';
 import { countWord, indexWord, type Values, valueWords } from './words.js';

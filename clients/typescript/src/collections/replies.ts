@@ -1,4 +1,6 @@
 import { type ErrorCodeName, MemDbError, ProtocolError, type RespValue } from '@memdb/protocol';
+import { readOnlyReply } from '../calls/commands.js';
+import type { ReadBody } from '../request/request.js';
 import { isBytes, textOf } from '../request/text.js';
 
 /** Turns the reply to a Redis command into a result. Throws ProtocolError if the reply has another shape. */
@@ -103,4 +105,12 @@ export function checkedReply(reply: RespValue | undefined): RespValue {
   const error = errorIn(reply);
   if (error !== undefined) throw error;
   return reply;
+}
+
+/** Reads the reply to a single command in place, so `read` must copy what it keeps. An error reply fails the call. */
+export function replyReader<Result>(read: ReadReply<Result>): ReadBody<Result> {
+  return (bytes, view, start, end) => {
+    const reply = readOnlyReply(bytes, view, start, end);
+    return errorIn(reply) ?? read(reply);
+  };
 }

@@ -1,5 +1,5 @@
 import type { Clock } from '../ports.js';
-import type { Lane } from '../request/operation.js';
+import type { Lane } from '../request/call-context.js';
 import type { Link, LinkOwner } from './link.js';
 
 /** Requests take the main connection for this long after their lane's has ended or was refused. */

@@ -1,4 +1,4 @@
-import type { Operation } from '../request/operation.js';
+import type { Attempt } from '../request/call.js';
 
 const INITIAL_SLOT_COUNT = 64;
 /**
@@ -11,14 +11,7 @@ export const ABANDONED_MAX: number = SLOTS_MAX / 2;
 /** The most requests one connection may have waiting for replies. */
 export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
 
-/** Takes the reply to a request that was abandoned. */
-export interface ReplyListener {
-  /** Whether a call may still depend on that reply. */
-  readonly isAwaited: boolean;
-  /** Throws ProtocolError. */
-  onReply(bytes: Uint8Array, view: DataView, frame: number, end: number): void;
-  onLost(): void;
-}
+const Slot = { free: 0, inFlight: 1, abandoned: 2 } as const;
 
 /**
  * The requests of one connection that wait for replies. A correlation id is `slot | generation << 16`. A slot is reused
@@ -26,15 +19,12 @@ export interface ReplyListener {
  * Slots are reused last in, first out, to touch few cache lines. Hot path: `bench -- client` watches it.
  */
 export class PendingReplies {
-  #operations: (Operation | undefined)[] = [];
+  #attempts: (Attempt | undefined)[] = [];
   #generations: Uint16Array = new Uint16Array(INITIAL_SLOT_COUNT);
-  /** For each request slot, 1 while the node still owes a reply, even if the caller has given up. */
-  #owed: Uint8Array = new Uint8Array(INITIAL_SLOT_COUNT);
+  #states: Uint8Array = new Uint8Array(INITIAL_SLOT_COUNT);
   /** For each unanswered request, the bytes that it occupies in the connection's send window. */
   #costs: Float64Array = new Float64Array(INITIAL_SLOT_COUNT);
   #free: Uint16Array = new Uint16Array(INITIAL_SLOT_COUNT);
-  /** By correlation id. */
-  readonly #listeners: Map<number, ReplyListener> = new Map();
   #freeCount = 0;
   #used = 0;
   /** Number of requests whose callers wait for the reply. */
@@ -43,21 +33,19 @@ export class PendingReplies {
   abandoned = 0;
   /** Send-window bytes of the request whose reply was last passed to `match`, even if it was abandoned. */
   cost = 0;
-  /** After `match` returned undefined: true if the request was abandoned, false if it was never sent. */
-  wasAbandoned = false;
 
-  /** Registers `operation` as awaiting a reply. Returns its correlation id, never 0, which the handshake uses. */
-  registerRequest(operation: Operation): number {
+  /** Registers an attempt as awaiting a reply. Returns its correlation id, never 0, which the handshake uses. */
+  registerRequest(attempt: Attempt): number {
     let slot: number;
     if (this.#freeCount > 0) slot = this.#free[--this.#freeCount] as number;
     else {
       if (this.#used === this.#generations.length) this.#grow();
       slot = this.#used++;
       this.#generations[slot] = 1;
-      this.#operations.push(undefined);
+      this.#attempts.push(undefined);
     }
-    this.#operations[slot] = operation;
-    this.#owed[slot] = 1;
+    this.#attempts[slot] = attempt;
+    this.#states[slot] = Slot.inFlight;
     this.inFlight++;
     return (slot | ((this.#generations[slot] as number) << 16)) >>> 0;
   }
@@ -67,71 +55,54 @@ export class PendingReplies {
     this.#costs[correlation & 0xffff] = cost;
   }
 
-  /** Removes and returns the operation that awaits this correlation id. If there is none, `wasAbandoned` says why. */
-  match(correlation: number): Operation | undefined {
+  /** Whether the node owes the reply with this correlation id. */
+  has(correlation: number): boolean {
     const slot = correlation & 0xffff;
-    if (slot >= this.#used || this.#generations[slot] !== correlation >>> 16 || this.#owed[slot] === 0) {
-      this.wasAbandoned = false;
-      this.cost = 0;
-      return undefined;
-    }
+    return slot < this.#used && this.#generations[slot] === correlation >>> 16 && this.#states[slot] !== Slot.free;
+  }
+
+  /** Frees the slot of a reply that is owed. Returns its attempt, unless nobody listens to that. */
+  match(correlation: number): Attempt | undefined {
+    const slot = correlation & 0xffff;
+    const attempt = this.#attempts[slot];
     this.cost = this.#costs[slot] as number;
-    const operation = this.#operations[slot];
-    this.#operations[slot] = undefined;
-    this.#owed[slot] = 0;
+    if (this.#states[slot] === Slot.abandoned) this.abandoned--;
+    else this.inFlight--;
+    this.#attempts[slot] = undefined;
+    this.#states[slot] = Slot.free;
     const generation = ((this.#generations[slot] as number) + 1) & 0xffff;
     this.#generations[slot] = generation === 0 ? 1 : generation;
     this.#free[this.#freeCount++] = slot;
-    if (operation === undefined) {
-      this.abandoned--;
-      this.wasAbandoned = true;
-    } else this.inFlight--;
-    return operation;
+    return attempt;
   }
 
-  /** Marks a request whose caller gave up. Its slot stays taken until the reply arrives. */
-  abandon(correlation: number): void {
-    this.#operations[correlation & 0xffff] = undefined;
+  /** Marks a request that no call waits for here. Its slot stays taken until the reply arrives. Returns whether it was in flight. */
+  abandon(attempt: Attempt, listens: boolean): boolean {
+    const slot = attempt.correlation & 0xffff;
+    if (this.#attempts[slot] !== attempt || this.#states[slot] !== Slot.inFlight) return false;
+    if (!listens) this.#attempts[slot] = undefined;
+    this.#states[slot] = Slot.abandoned;
     this.inFlight--;
     this.abandoned++;
-  }
-
-  /** Has `listener` take the reply to an abandoned request. */
-  listen(correlation: number, listener: ReplyListener): void {
-    this.#listeners.set(correlation, listener);
-  }
-
-  /** Passes the reply `bytes[frame, end)` to an abandoned request on to its listener, if it has one. */
-  onLateReply(correlation: number, bytes: Uint8Array, view: DataView, frame: number, end: number): void {
-    this.#listeners.get(correlation)?.onReply(bytes, view, frame, end);
-    this.#listeners.delete(correlation);
+    return true;
   }
 
   /** Whether any call waits for a reply. */
   get isAwaited(): boolean {
-    return this.inFlight > 0 || [...this.#listeners.values()].some(({ isAwaited }) => isAwaited);
+    return this.inFlight > 0 || this.#attempts.some((attempt) => attempt?.isAwaited);
   }
 
-  /** By slot. */
-  get operations(): readonly (Operation | undefined)[] {
-    return this.#operations;
+  /** The attempts in flight, in the order of their slots. */
+  get current(): Attempt[] {
+    return this.#attempts.filter((_, slot) => this.#states[slot] === Slot.inFlight) as Attempt[];
   }
 
-  some(matches: (operation: Operation) => boolean): boolean {
-    return this.#operations.some((operation) => operation !== undefined && matches(operation));
-  }
-
-  /** Passes every waiting operation to `each`, in slot order, after the connection is lost. */
-  drain(each: (operation: Operation) => void): void {
-    const operations = this.#operations;
-    this.#operations = [];
-    this.#used = 0;
-    this.#freeCount = 0;
-    this.inFlight = 0;
-    this.abandoned = 0;
-    for (const listener of this.#listeners.values()) listener.onLost();
-    this.#listeners.clear();
-    for (const operation of operations) if (operation !== undefined) each(operation);
+  /** Returns the attempts to which anybody listens, after the connection is lost. */
+  drain(): Attempt[] {
+    const attempts = this.#attempts.filter((attempt) => attempt !== undefined);
+    this.#attempts = [];
+    this.#used = this.#freeCount = this.inFlight = this.abandoned = 0;
+    return attempts;
   }
 
   #grow(): void {
@@ -140,9 +111,9 @@ export class PendingReplies {
     const generations = new Uint16Array(length);
     generations.set(this.#generations);
     this.#generations = generations;
-    const owed = new Uint8Array(length);
-    owed.set(this.#owed);
-    this.#owed = owed;
+    const states = new Uint8Array(length);
+    states.set(this.#states);
+    this.#states = states;
     const costs = new Float64Array(length);
     costs.set(this.#costs);
     this.#costs = costs;

@@ -12,6 +12,7 @@ export class Turn {
   #nowMs = -1;
   #wallMs = -1;
   #isEndPlanned = false;
+  readonly #senders: { sendNow(): void }[] = [];
   readonly #unflushed: { flush(): void }[] = [];
 
   constructor(clock: Clock, timers: Timers) {
@@ -46,6 +47,12 @@ export class Turn {
     this.#scheduleEndOfTurn();
   }
 
+  /** Lets `sender` make requests just before that, which so cost no further write. */
+  scheduleSend(sender: { sendNow(): void }): void {
+    this.#senders.push(sender);
+    this.#scheduleEndOfTurn();
+  }
+
   #scheduleEndOfTurn(): void {
     if (this.#isEndPlanned) return;
     this.#isEndPlanned = true;
@@ -53,6 +60,8 @@ export class Turn {
   }
 
   readonly #flushAtEndOfTurn = (): void => {
+    for (const sender of this.#senders) sender.sendNow();
+    this.#senders.length = 0;
     this.#isEndPlanned = false;
     this.number = (this.number + 1) & 0xffffff;
     this.#nowMs = this.#wallMs = -1;

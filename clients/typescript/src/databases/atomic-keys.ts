@@ -1,20 +1,18 @@
-import { CHANGE_COMMAND, encodeKeyChange, MemDbError, type RespValue, viewOf, type WireStamp } from '@memdb/protocol';
 import {
-  checkComparison,
-  checkedBytes,
-  checkedContent,
-  checkedKey,
-  checkedKeyBytes,
-  checkedKeys,
-  checkedPairs,
-  ownKeyBytes,
-  prefixOf,
-} from '../calls/arguments.js';
-import { type CallKind, checkOptions } from '../calls/call-options.js';
+  byteText,
+  CHANGE_COMMAND,
+  encodeKeyChange,
+  MemDbError,
+  type RespValue,
+  viewOf,
+  type WireStamp,
+} from '@memdb/protocol';
+import { checkComparison, checkedKeys, checkedPairs, ownKey, ownValue, prefixOf } from '../calls/arguments.js';
+import type { CallKind } from '../calls/call-options.js';
 import { type Change, type ChangeResult, changeReplyDecoder, checkedChange } from '../calls/change.js';
 import { KeyWatch } from '../calls/key-watch.js';
+import { hasTakenEffect } from '../calls/resolve.js';
 import { Scan } from '../calls/scan.js';
-import { hasTakenEffect } from '../calls/serial-operation.js';
 import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
 import type { WatchSource } from '../calls/watch-source.js';
 import { CollectionCommands } from '../collections/collection-commands.js';
@@ -29,9 +27,11 @@ import {
   readBytes,
   readNumber,
   readText,
+  replyReader,
 } from '../collections/replies.js';
 import { SetOf } from '../collections/set-of.js';
 import { SortedSet } from '../collections/sorted-set.js';
+import type { Reservation } from '../dispatch/reservation.js';
 import type {
   CasOptions,
   EntriesOptions,
@@ -44,34 +44,36 @@ import type {
   WatchOptions,
   WriteOptions,
 } from '../options.js';
-import type { ManyResult } from '../request/batch.js';
+import type { CallContext } from '../request/call-context.js';
+import { badArgument } from '../request/failures.js';
+import type { ManyResult } from '../request/many-result.js';
 import { refuseAsText } from '../request/no-text.js';
 import type { Version } from '../request/quorum-result.js';
+import type { ReadBody } from '../request/request.js';
 import { textOf } from '../request/text.js';
-import { nameCalls, runCall } from '../request/tracing.js';
-import { CommitQueue } from './commit-queue.js';
+import { beginCall, nameCalls, runCall } from '../request/tracing.js';
 import type { Keyspace } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import { EntryScan, type ListNames } from './entries.js';
-import { asPartOfCall } from './home.js';
-import type { StandardSchema, Updates } from './json-codec.js';
+import type { StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison } from './key-calls.js';
 import { runManyCommands } from './many-commands.js';
 import { checkedResults, failed, forManyKeys, type Outcome } from './many-keys.js';
 import type { QueryNames } from './names-page.js';
-import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
+import { checkedDeletion, type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { atomicRanges } from './ranges/range-sources.js';
-import { expiryWords, type RootKey, type Words } from './root-key.js';
-import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
+import { CONDITIONAL, expiryWords, NO_KEYS, type RootKey, type Words } from './root-key.js';
 import type { Transaction } from './transaction.js';
-import { TransactionRun } from './transaction.js';
 import { TransactionCall } from './transaction-call.js';
+import type { ValueStore } from './value-store.js';
 
-const [readOptionalText, readOptionalBytes] = [optional(readText), optional(readBytes)];
-const ignore = (): void => {};
+const [TEXT, BYTES] = [replyReader(optional(readText)), replyReader(optional(readBytes))];
+const [BOOLEAN, NOTHING] = [replyReader(readBoolean), replyReader((): void => {})];
+/** Their one request names them. */
+const DIRECT_CALLS: readonly string[] = ['get', 'getBytes', 'contains', 'set', 'delete'];
 
 /** The calls of a space or an atomic database. Each request is a few Redis commands on one stored key, and so is atomic. */
 export abstract class AtomicKeys implements Keyspace {
@@ -79,7 +81,8 @@ export abstract class AtomicKeys implements Keyspace {
 
   static {
     refuseAsText(AtomicKeys.prototype, 'a space or a database', 'use its name or its number');
-    nameCalls(AtomicKeys.prototype, '', DATABASE_CALLS, (keys) => keys.#root.home);
+    const names = DATABASE_CALLS.filter((name) => !DIRECT_CALLS.includes(name));
+    nameCalls(AtomicKeys.prototype, '', names, (keys) => keys.#root);
   }
 
   constructor(root: RootKey) {
@@ -92,18 +95,17 @@ export abstract class AtomicKeys implements Keyspace {
   protected abstract createWatchSource(): WatchSource;
 
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
-    return this.#run(['get', checkedKey(key)], 'a read', readOptionalText, options);
+    return this.#run('get', 'a read', 'get', key, TEXT, options);
   }
 
   getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#run(['get', checkedKey(key)], 'a read', readOptionalBytes, options);
+    return this.#run('getBytes', 'a read', 'get', key, BYTES, options);
   }
 
   async getVersion(key: Key, options?: ReadOptions): Promise<Version> {
-    const name = checkedKeyBytes(key);
+    const name = ownKey(key);
     const commands = ['get', 'pexpiretime', 'memdb.versions'].map((command) => [command, name]);
-    this.#checkOptions('a read', options);
-    const { replies, stamp } = await this.#root.query(commands, options);
+    const { replies, stamp } = await this.#root.query(commands, this.#context('a read', options), [name]);
     const bytes = optional(readBytes)(checkedReply(replies[0]));
     const expiresAtMs = readNumber(checkedReply(replies[1]));
     const version = { value: bytes && textOf(bytes), bytes, stamp: this.#stampOfKey(replies[2], stamp) };
@@ -119,45 +121,51 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   contains(key: Key, options?: ReadOptions): Promise<boolean> {
-    return this.#run(['exists', checkedKey(key)], 'a read', readBoolean, options);
+    return this.#run('contains', 'a read', 'exists', key, BOOLEAN, options);
   }
 
   set(key: Key, value: Value, options?: SetOptions): Promise<void> {
-    return this.#run(setCommand(key, value, options), 'a set', ignore, options);
+    return beginCall('set', key, this.#root.store, () => {
+      const context = this.#context('a set', options, 'set', key);
+      return this.#root.run(setCommand(key, value, context), true, NOTHING, context);
+    });
   }
 
   async setMany(entries: Iterable<readonly [Key, Value]>, options?: SetOptions): Promise<ManyResult<undefined>[]> {
-    const pairs = checkedPairs(entries);
+    const [pairs, context] = [checkedPairs(entries), this.#context('a set', options)];
     const results = await forManyKeys(
       pairs.map(([key]) => key),
-      (key, index) => setCommand(key, pairs[index]?.[1] as Value, options),
-      (commands) => this.#runMany(commands, 'a set', () => undefined, options),
+      (key, index) => setCommand(key, pairs[index]?.[1] as Value, context),
+      (commands) => this.#runMany(commands, true, () => undefined, context),
     );
     return checkedResults(results, true);
   }
 
   delete(key: Key, options?: WriteOptions): Promise<void> {
-    return this.#run(['del', checkedKey(key)], 'a deletion', ignore, options);
+    return this.#run('delete', 'a deletion', 'del', key, NOTHING, options);
   }
 
   async deleteMany(keys: Iterable<Key>, options?: WriteOptions): Promise<ManyResult<undefined>[]> {
+    const context = this.#context('a deletion', options);
     const results = await forManyKeys(
       checkedKeys(keys),
-      (key) => ['del', checkedKey(key)],
-      (commands) => this.#runMany(commands, 'a deletion', () => undefined, options),
+      (key) => ['del', ownKey(key)],
+      (commands) => this.#runMany(commands, true, () => undefined, context),
     );
     return checkedResults(results, true);
   }
 
   deleteRange(options: DeleteRangeOptions): Promise<number> {
-    const commandsOf = (keys: Uint8Array[]): Words[] => keys.map((key) => ['del', key]);
-    const listings = {
-      rangeBytes: (given: RangeOptions) => this.rangeBytes(asPartOfCall(given)),
-      keysBytes: (given: KeysOptions = {}) => this.keysBytes(asPartOfCall(given)),
-    };
-    const deleteKeys = (keys: Uint8Array[], given: WriteOptions) =>
-      this.#runMany(commandsOf(keys), 'a deletion', readBoolean, asPartOfCall(given));
-    return this.#root.home.run(options, (_, given) => deleteRange(listings, deleteKeys, given));
+    const root = this.#root;
+    const steps = checkedDeletion(options);
+    return root.reserve(this.#context('deleteRange', options), NO_KEYS, (call) => {
+      const listings = {
+        rangeBytes: (given: RangeOptions) => new RangeScan(atomicRanges(root, call), given, readBytesRow),
+        keysBytes: (given?: KeysOptions) => this.#scan(given, readBytes, call),
+      };
+      const commandsOf = (keys: Uint8Array[]): Words[] => keys.map((key) => ['del', key]);
+      return deleteRange(listings, (keys) => this.#runMany(commandsOf(keys), true, readBoolean, call.context), steps);
+    });
   }
 
   async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
@@ -165,14 +173,14 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   async compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult> {
-    const name = checkedKeyBytes(key);
+    const name = ownKey(key);
     checkComparison(comparison);
-    checkOptions('a conditional write', options);
-    const write = conditionalWrite(name, comparison, options);
+    const context = this.#root.calls.context('a conditional write', options);
+    const write = conditionalWrite(name, comparison, context);
     const reads = ['get', 'memdb.versions'].map((command) => [command, name]);
     const { replies, stamp } = await (write === undefined
-      ? this.#root.query(reads, options)
-      : this.#root.execute([write, ...reads], options, true));
+      ? this.#root.query(reads, context, [name])
+      : this.#root.execute([write, ...reads], context, [name], CONDITIONAL));
     const [verdict, value] = [checkedReply(replies[0]), checkedReply(replies.at(-2))];
     const applied = write === undefined ? value === null : hasTakenEffect(verdict);
     const actualBytes = applied ? undefined : optional(readBytes)(value);
@@ -185,11 +193,13 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   async change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult> {
-    checkOptions('change', options);
-    const { wire, ttlMs } = checkedChange(change);
-    const command = [CHANGE_COMMAND, checkedKeyBytes(key), encodeKeyChange(wire), ...(ttlMs === 0 ? [] : [`${ttlMs}`])];
-    const reply = readBytes(checkedReply((await this.#root.execute([command], options, true)).replies[0]));
-    return changeReplyDecoder(change)(reply, viewOf(reply), 0, reply.length);
+    const [name, context] = [ownKey(key), this.#root.calls.context('change', options)];
+    const [{ wire, ttlMs }, decode] = [checkedChange(change), changeReplyDecoder(change)];
+    const command = [CHANGE_COMMAND, name, encodeKeyChange(wire), ...(ttlMs === 0 ? [] : [`${ttlMs}`])];
+    const reply = readBytes(
+      checkedReply((await this.#root.execute([command], context, [name], CONDITIONAL)).replies[0]),
+    );
+    return decode(reply, viewOf(reply), 0, reply.length);
   }
 
   async quorumGet(): Promise<never> {
@@ -206,38 +216,27 @@ export abstract class AtomicKeys implements Keyspace {
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
     const root = this.#root;
-    const run: Updates['run'] = (key, work, options) =>
-      root.home.run(options, (shared, given) => {
-        const { calls, ports } = root;
-        shared.updates ??= new SharedUpdates({
-          calls,
-          ports,
-          keys: this,
-          replace: (...call) => this.#replace(...call),
-        });
-        return shared.updates.run(key, work, given);
-      });
-    return new JsonValues(this, { run }, atomicRanges(root), (...call) => root.whenReady(...call), schema);
+    return new JsonValues(this, root.client.updates, atomicRanges(root), this.#values(), schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
   watch(options?: WatchOptions): KeyWatch;
   watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
-    const { calls, ports } = this.#root;
+    const { calls, ports } = this.#root.client;
     return new KeyWatch(calls, ports, checkWatchOfKeys(options), this.createWatchSource());
   }
 
   entries(options: EntriesOptions = {}): EntryScan {
-    checkOptions('entries', options);
-    const list = this.listNames(this.#root.createSeries(options), prefixOf(options));
+    const context = this.#context('entries', options);
+    const list = this.listNames(this.#root.createSeries(context), prefixOf(options));
     // Redis clients can store the empty key, which `getMany` refuses.
-    const getMany: Keyspace['getMany'] = (keys, given) =>
+    const getMany: Keyspace['getMany'] = (keys) =>
       forManyKeys(
         [...keys],
         (key) => ['get', key],
-        (commands) => this.#runMany(commands, 'a read', optional(readText), given),
+        (commands) => this.#runMany(commands, false, optional(readText), context),
       );
-    return new EntryScan({ store: this.#root.home.store, getMany }, list, options);
+    return new EntryScan({ store: this.#root.store, getMany }, list, options);
   }
 
   range(options: RangeOptions = {}): RangeScan<RangeRow> {
@@ -264,25 +263,39 @@ export abstract class AtomicKeys implements Keyspace {
     return new List(this.#commandsOf(key), readText);
   }
 
-  async transaction<Result>(
+  transaction<Result>(
     work: (tx: Transaction) => Result | Promise<Result>,
     options?: OperationOptions,
   ): Promise<Result> {
-    checkOptions('a transaction', options);
     const root = this.#root;
-    const { calls, ports } = root;
-    return root.home.run(options, (shared, given) => {
-      shared.commits ??= new CommitQueue();
-      return new TransactionCall({ calls, ports, commits: shared.commits }, given).run(
-        (optionsOfRead) => new TransactionRun(root, ports, optionsOfRead),
-        work,
-      );
-    });
+    const context = root.calls.context('a transaction', options);
+    if (typeof work !== 'function') throw badArgument('transaction takes a function, such as async (tx) => { … }.');
+    return root.reserve(context, NO_KEYS, (reservation, stored) =>
+      new TransactionCall(root, stored, reservation).run(work),
+    );
   }
 
-  async #replace(...[key, expected, next, options]: Parameters<ReplaceValue>): Promise<boolean> {
-    const write = [...setCommand(key, next, undefined), 'ifeq', expected, 'keepttl'];
-    return hasTakenEffect(checkedReply((await this.#root.execute([write], options, true)).replies[0]));
+  #values(): ValueStore {
+    const root = this.#root;
+    return {
+      context: (kind, options) => (kind === 'a set' ? this.#context(kind, options) : root.calls.context(kind, options)),
+      reserve: (context, key, work) =>
+        root.reserve(context, key === undefined ? NO_KEYS : [key], (call, stored) =>
+          work(call, `root ${byteText(stored)}`),
+        ),
+      read: (key, context) => root.run(['get', key], false, BYTES, context),
+      set: (key, text, context) => root.run(setCommand(key, text, context), true, NOTHING, context),
+      replace: async (key, expected, text, keepsExpiry, context) => {
+        const condition = expected === undefined ? ['nx'] : ['ifeq', expected, ...(keepsExpiry ? ['keepttl'] : [])];
+        const { replies } = await root.execute(
+          [[...setCommand(key, text, context), ...condition]],
+          context,
+          [key],
+          CONDITIONAL,
+        );
+        return hasTakenEffect(checkedReply(replies[0]));
+      },
+    };
   }
 
   /** A key's stamp is its version. An absent key has version 0 in a space, and elsewhere the stamp of its database. */
@@ -292,20 +305,29 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   #refusal(reason: string): MemDbError {
-    const { isSpace, home } = this.#root;
-    return new MemDbError('not-supported', `${isSpace ? 'A space' : `The atomic database ${home.store}`} ${reason}`);
+    const { isSpace, store } = this.#root;
+    return new MemDbError('not-supported', `${isSpace ? 'A space' : `The atomic database ${store}`} ${reason}`);
   }
 
-  /** It may throw at once, which `nameCalls` turns into a rejection. */
-  #run<Result>(command: Words, call: CallKind, read: ReadReply<Result>, options?: ReadOptions): Promise<Result> {
-    this.#checkOptions(call, options);
-    return this.#root.run(command, call !== 'a read', read, options);
+  /** A call that is one command with nothing but its key. Hot path. */
+  #run<Result>(
+    call: string,
+    kind: CallKind,
+    verb: string,
+    key: Key,
+    read: ReadBody<Result>,
+    options?: ReadOptions,
+  ): Promise<Result> {
+    return beginCall(call, key, this.#root.store, () =>
+      this.#root.run([verb, ownKey(key)], kind !== 'a read', read, this.#context(kind, options, call, key)),
+    );
   }
 
-  #checkOptions(call: CallKind, options: ReadOptions | undefined): void {
+  /** For the calls that have a choice of consistency in the main store. */
+  #context(kind: CallKind, options: ReadOptions | undefined, call?: string, key?: Key): CallContext {
     if (options?.consistency === 'all')
       throw this.#refusal("decides each call at a majority, and cannot wait for 'all'. Leave consistency out.");
-    checkOptions(call, options);
+    return this.#root.calls.context(kind, options, call, key);
   }
 
   async #getMany<Result>(
@@ -313,51 +335,47 @@ export abstract class AtomicKeys implements Keyspace {
     read: ReadReply<Result>,
     options?: ReadOptions,
   ): Promise<ManyResult<Result>[]> {
+    const context = this.#context('a read', options);
     const results = await forManyKeys(
       checkedKeys(keys),
-      (key) => ['get', checkedKey(key)],
-      (commands) => this.#runMany(commands, 'a read', read, options),
+      (key) => ['get', ownKey(key)],
+      (commands) => this.#runMany(commands, false, read, context),
     );
     return checkedResults(results, false);
   }
 
   /** Never rejects. */
-  async #runMany<Result>(
+  #runMany<Result>(
     commands: readonly Words[],
-    call: CallKind,
+    isWrite: boolean,
     read: ReadReply<Result>,
-    options: ReadOptions | undefined,
+    context: CallContext,
   ): Promise<Outcome<Result>[]> {
-    try {
-      this.#checkOptions(call, options);
-      const isWrite = call !== 'a read';
-      return await runManyCommands(this.#root, { commands, isWrite, read }, options);
-    } catch (error) {
-      return commands.map(() => failed(error));
-    }
+    return runManyCommands(this.#root, { commands, isWrite, read }, context).catch((error) =>
+      commands.map(() => failed(error)),
+    );
   }
 
-  #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>): Scan<Read, Uint8Array> {
-    checkOptions('a listing', options);
-    const list = this.listNames(this.#root.createSeries(options), prefixOf(options));
+  #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>, parent?: Reservation): Scan<Read, Uint8Array> {
+    const context = this.#root.calls.context('a listing', options).with({ parent });
+    const list = this.listNames(this.#root.createSeries(context), prefixOf(options));
     return new Scan(new Uint8Array(0), async (place: Uint8Array) => {
-      const { items, next } = await runCall('keys', options?.prefix, this.#root.home.store, () => list(place));
+      const { items, next } = await runCall('keys', options?.prefix, this.#root.store, () => list(place));
       return { items: items.map(({ name }) => read(name)), next };
     });
   }
 
   #commandsOf(key: Key): CollectionCommands {
-    const name = ownKeyBytes(key);
-    return new CollectionCommands(this.#root.calls, typeof key === 'string' ? key : name, this.#root.homeOf(name));
+    return new CollectionCommands(this.#root.calls, ownKey(key), this.#root);
   }
 }
 
-function setCommand(key: Key, value: Value, options: CasOptions | undefined): Words {
-  return ['set', checkedKey(key), checkedContent(value), ...expiryWords(options)];
+function setCommand(key: Key, value: Value, context: CallContext): Words {
+  return ['set', ownKey(key), ownValue(value), ...expiryWords(context)];
 }
 
 /** The command for a compare-and-set; undefined if it only asks whether the key is absent. */
-function conditionalWrite(name: Uint8Array, { expected, next }: Comparison, options?: CasOptions): Words | undefined {
-  if (next === undefined) return expected === undefined ? undefined : ['delifeq', name, checkedBytes(expected)];
-  return [...setCommand(name, next, options), ...(expected === undefined ? ['nx'] : ['ifeq', checkedBytes(expected)])];
+function conditionalWrite(name: Key, { expected, next }: Comparison, context: CallContext): Words | undefined {
+  if (next === undefined) return expected === undefined ? undefined : ['delifeq', name, ownValue(expected)];
+  return [...setCommand(name, next, context), ...(expected === undefined ? ['nx'] : ['ifeq', ownValue(expected)])];
 }

@@ -1,7 +1,7 @@
 import type { WatchRequest, WireStamp } from '@memdb/protocol';
 import { decodeChangesReply, encodeChangesPoll, Opcode } from '@memdb/protocol';
 import type { SendPoll, WatchSource } from '../calls/watch-source.js';
-import type { OperationOptions } from '../options.js';
+import type { CallContext } from '../request/call-context.js';
 import { FIRST_CURSOR, namesPage } from './names-page.js';
 import type { RootKey } from './root-key.js';
 import { WatchedKeys } from './watched-keys.js';
@@ -36,12 +36,12 @@ export class AtomicWatch {
     this.#keys = new WatchedKeys(root);
   }
 
-  readonly source: WatchSource = async (request, send, options) => {
+  readonly source: WatchSource = async (request, send, context) => {
     const { isGap, ...progress } =
       this.#progress.unread.length === 0
-        ? await this.#nextNames(request, send, options)
+        ? await this.#nextNames(request, send, context)
         : { ...this.#progress, isGap: false };
-    const read = await this.#keys.readSome(progress.unread, options);
+    const read = await this.#keys.readSome(progress.unread, context);
     if (isGap) this.#stamp = NO_STAMP;
     const versions = read.map((version) => {
       if (version.stamp.counter >= this.#stamp.counter) this.#stamp = version.stamp;
@@ -63,17 +63,17 @@ export class AtomicWatch {
   async #nextNames(
     { prefix, token, waitMs, due, isFromNow }: WatchRequest,
     send: SendPoll,
-    options: OperationOptions,
+    context: CallContext,
   ): Promise<Progress & { readonly isGap: boolean }> {
     const mayWait = !this.#progress.isListing && due.length === 0;
-    const poll = { database: await this.#root.number(options), prefix, token, waitMs: mayWait ? waitMs : 0 };
+    const poll = { database: await this.#root.number(context), prefix, token, waitMs: mayWait ? waitMs : 0 };
     const changes = await send(Opcode.databaseChanges, encodeChangesPoll(poll), decodeChangesReply);
     const isGap = changes.isGap && !isFromNow;
     const cursor = isGap ? FIRST_CURSOR : this.#progress.cursor;
     const page =
       cursor === undefined
         ? undefined
-        : await namesPage((command) => this.#root.query([command], options), prefix, cursor);
+        : await namesPage((command) => this.#root.query([command], context), prefix, cursor);
     const unread = [...changes.names, ...(isGap ? [] : due), ...(page?.items ?? [])];
     return {
       isGap,

@@ -1,7 +1,6 @@
 import { isDate } from 'node:util/types';
 import type { ErrorCodeName } from '@memdb/protocol';
 import { MemDbError } from '@memdb/protocol';
-import type { CasOptions, Key } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
@@ -33,11 +32,6 @@ export interface Encoded<Output> {
 
 /** Runs the function of an update on a key's bytes. It returns a promise only if the function or the schema does. */
 export type UpdateWork<Result> = (bytes: Uint8Array | undefined) => Encoded<Result> | Promise<Encoded<Result>>;
-
-/** Runs such work until its result is stored. */
-export interface Updates {
-  run<Result>(key: Key, work: UpdateWork<Result>, options: CasOptions | undefined): Promise<Result>;
-}
 
 /** Gets a key's value, or undefined for an absent key, and returns the next one. It may run several times. */
 export type Updater<Output, Input> = (value: Output | undefined) => Input | Promise<Input>;

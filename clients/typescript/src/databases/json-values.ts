@@ -1,26 +1,22 @@
 import { MemDbError, RowKind } from '@memdb/protocol';
-import type { Calls } from '../calls/calls.js';
-import type {
-  CasOptions,
-  Key,
-  OperationOptions,
-  QuorumGetOptions,
-  ReadOptions,
-  SetOptions,
-  WriteOptions,
-} from '../options.js';
-import type { ManyResult } from '../request/batch.js';
+import { ownKey } from '../calls/arguments.js';
+import type { CallKind } from '../calls/call-options.js';
+import type { CasOptions, Key, QuorumGetOptions, ReadOptions, SetOptions, WriteOptions } from '../options.js';
+import type { CallContext } from '../request/call-context.js';
 import { badArgument } from '../request/failures.js';
+import type { ManyResult } from '../request/many-result.js';
 import { refuseAsText } from '../request/no-text.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
-import type { StandardSchema, Updater, Updates } from './json-codec.js';
+import type { StandardSchema, Updater } from './json-codec.js';
 import { JsonCodec } from './json-codec.js';
 import type { QuorumKeyCalls } from './key-calls.js';
 import { checkedResults, resultsOf } from './many-keys.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeFolder, RangeScan, type RangeSource } from './ranges/range-scan.js';
+import type { SharedUpdates } from './shared-updates.js';
+import type { ValueStore } from './value-store.js';
 
 /** The result of a typed `quorumGet`. The answers of the single replicas stay text, since an old one need not match the schema. */
 export interface JsonQuorumResult<Output> extends Omit<QuorumGetResult, 'value' | 'mostUpToDate'> {
@@ -35,16 +31,13 @@ export interface JsonRow<Output> {
   readonly isFolder?: undefined;
 }
 
-/** See `Calls.whenReady`. */
-type WhenReady = Calls['whenReady'];
-
 /** The keys of a space or a database as typed values, stored as JSON; get it with `db.json(schema)`. `Input` is what the schema accepts. */
 export class JsonValues<Output, Input = Output> {
   readonly #keys: QuorumKeyCalls;
   readonly #codec: JsonCodec<Output, Input>;
-  readonly #updates: Updates;
+  readonly #updates: SharedUpdates;
   readonly #ranges: RangeSource;
-  readonly #whenReady: WhenReady;
+  readonly #store: ValueStore;
 
   static {
     refuseAsText(JsonValues.prototype, 'the result of json()', 'await its get(key)');
@@ -60,16 +53,16 @@ export class JsonValues<Output, Input = Output> {
 
   constructor(
     keys: QuorumKeyCalls,
-    updates: Updates,
+    updates: SharedUpdates,
     ranges: RangeSource,
-    whenReady: WhenReady,
+    store: ValueStore,
     schema: StandardSchema<Input, Output> | undefined,
   ) {
     this.#keys = keys;
     this.#codec = new JsonCodec(schema);
     this.#updates = updates;
     this.#ranges = ranges;
-    this.#whenReady = whenReady;
+    this.#store = store;
   }
 
   /** Returns undefined if the key is absent. Fails with `wrong-type` if its value is not JSON, or does not match the schema. */
@@ -100,7 +93,7 @@ export class JsonValues<Output, Input = Output> {
    * would not accept its own default as JSON, as with `z.date()`, `set` and `update` fail.
    */
   async set(key: Key, value: Input, options?: SetOptions): Promise<void> {
-    return this.#write(key, value, options, (text, given) => this.#keys.set(key, text, given));
+    return this.#write(key, value, 'a set', options, (name, text, context) => this.#store.set(name, text, context));
   }
 
   /**
@@ -109,21 +102,29 @@ export class JsonValues<Output, Input = Output> {
    * @example if (!(await users.setIfAbsent('user:ada', { name: 'Ada' }))) throw new Error('the name is taken');
    */
   async setIfAbsent(key: Key, value: Input, options?: CasOptions): Promise<boolean> {
-    return this.#write(key, value, options, (text, given) => this.#keys.cas(key, undefined, text, given));
+    return this.#write(key, value, 'a conditional write', options, (name, text, context) =>
+      this.#store.replace(name, undefined, text, false, context),
+    );
   }
 
   /** The write keeps its place among the client's calls, also if the schema is asynchronous. */
   #write<Result>(
     key: Key,
     value: Input,
+    kind: CallKind,
     options: SetOptions | undefined,
-    store: (text: string, options: OperationOptions | undefined) => Promise<Result>,
+    write: (name: Key, text: string, context: CallContext) => Promise<Result>,
   ): Promise<Result> {
+    const [name, context] = [ownKey(key), this.#store.context(kind, options)];
     const text = this.#codec.encode(value);
-    if (typeof text === 'string') return store(text, options);
-    // It may fail before `whenReady` awaits it.
+    if (typeof text === 'string') return write(name, text, context);
+    // It may fail before the call awaits it.
     text.catch(() => {});
-    return this.#whenReady(key, text, options, store);
+    return this.#store.reserve(context, name, async (reservation) => {
+      const written = write(name, await text, reservation.context);
+      reservation.release();
+      return written;
+    });
   }
 
   /** Deletes `key`, whatever it holds. */
@@ -182,6 +183,7 @@ export class JsonValues<Output, Input = Output> {
    * @example const { left } = await stock.update('tea', (item = { left: 0 }) => ({ left: item.left + 12 }));
    */
   async update(key: Key, change: Updater<Output, Input>, options?: CasOptions): Promise<Output> {
-    return this.#updates.run(key, this.#codec.updateBy(change), options);
+    const context = this.#store.context('a conditional write', options);
+    return this.#updates.run(this.#store, ownKey(key), this.#codec.updateBy(change), context);
   }
 }

@@ -15,7 +15,7 @@ import type {
   Value,
   WriteOptions,
 } from '../options.js';
-import type { ManyResult } from '../request/batch.js';
+import type { ManyResult } from '../request/many-result.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 
 /** The result of `db.compareAndSet`. */

@@ -1,14 +1,12 @@
-import { FRAME_BYTES_FLOOR, MemDbError, type RespValue } from '@memdb/protocol';
+import { MemDbError, type RespValue } from '@memdb/protocol';
 import { errorIn, type ReadReply } from '../collections/replies.js';
-import type { OperationOptions } from '../options.js';
-import { byteLength } from '../request/text.js';
+import type { CallContext } from '../request/call-context.js';
+import { ownersOf } from '../request/request.js';
 import { failed, type Outcome } from './many-keys.js';
-import { claimOf, type RootKey, type Sender, type Words } from './root-key.js';
+import { keysOf, NO_KEYS, type RootKey, type Words } from './root-key.js';
 
 /** The most keys in one request. */
 const KEYS_PER_REQUEST = 1000;
-/** No node refuses commands of so many bytes for their size. */
-const SMALL_REQUEST_BYTES: number = FRAME_BYTES_FLOOR - 256;
 const REFUSALS_OF_SOME_KEYS: ReadonlySet<string> = new Set(['batch-too-large', 'frame-too-large', 'not-permitted']);
 
 /** The commands of a `getMany`, `setMany` or `deleteMany` in a space or an atomic database, one for each key. */
@@ -20,40 +18,42 @@ export interface ManyCommands<Result> {
 
 /**
  * Runs the commands, one request after the other. A request that is refused for its size, or for the rights to one of its keys, is sent
- * again in halves. After any other error the remaining commands are not sent. Later calls on these keys wait for the last reply.
+ * again in halves. After any other error the remaining commands are not sent. The later calls on these keys keep behind all of them.
  */
 export function runManyCommands<Result>(
   root: RootKey,
   many: ManyCommands<Result>,
-  options: OperationOptions | undefined,
+  context: CallContext,
 ): Promise<Outcome<Result>[]> {
-  const { commands, isWrite, read } = many;
+  const { commands } = many;
   if (commands.length === 0) return Promise.resolve([]);
-  const claim = { ...claimOf(commands, isWrite), isLong: commands.length > 1 };
-  return root.inTurn(claim, options, async (sender, turn) => {
-    if (turn?.earlier === undefined || !isWrite || !isSmall(commands)) return sendInParts(sender, many);
-    // A burst of small writes to the same keys would take a round each. So one that has had to wait holds up no later call, and is
-    // repeated only if none has come.
-    const reply = sender.send(commands, true);
-    turn.end();
-    try {
-      return (await reply).replies.map((one) => outcomeOf(one, read));
-    } catch (error) {
-      if (isOfSomeKeys(error as MemDbError) && turn.isLast()) return runManyCommands(root, many, sender.options);
-      throw error;
-    }
+  return root.reserve(context, NO_KEYS, (call, stored) => {
+    call.keepsFailedSteps = true;
+    const isLong = commands.length > KEYS_PER_REQUEST;
+    if (!isLong && !isJoinable(commands)) return sendInParts(root, many, call.context, false);
+    const keys = root.calls.reserve(call.context, ownersOf(stored), keysOf(commands));
+    if (isLong || keys.turn() === undefined) return keys.run(() => sendInParts(root, many, keys.context, true));
+    // A burst of small writes to the same keys would take a round each. So the later calls follow one that overlaps with earlier ones.
+    keys.release();
+    return sendInParts(root, many, call.context, false);
   });
 }
 
+/** `holdsKeys`: no later call on them leaves meanwhile. */
 async function sendInParts<Result>(
-  sender: Sender,
+  root: RootKey,
   { commands, isWrite, read }: ManyCommands<Result>,
+  context: CallContext,
+  holdsKeys: boolean,
 ): Promise<Outcome<Result>[]> {
   const outcomes: Outcome<Result>[] = [];
   for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length;) {
     const part = commands.slice(outcomes.length, outcomes.length + most);
     try {
-      const replies = isJoinable(part) ? await sendAsOneSet(sender, part) : (await sender.send(part, isWrite)).replies;
+      const replies =
+        holdsKeys && isJoinable(part)
+          ? await sendAsOneSet(root, part, context)
+          : (await (isWrite ? root.execute(part, context) : root.query(part, context))).replies;
       outcomes.push(...part.map((_, at) => outcomeOf(replies[at] ?? null, read)));
       most = Math.min(2 * most, KEYS_PER_REQUEST);
     } catch (thrown) {
@@ -73,18 +73,14 @@ function isJoinable(commands: readonly Words[]): boolean {
 }
 
 /** One reply is shorter than many, and is stored for retries. An `MSET` that fails has no effect, so each key then gets its own result. */
-async function sendAsOneSet(sender: Sender, sets: readonly Words[]): Promise<readonly RespValue[]> {
+async function sendAsOneSet(
+  root: RootKey,
+  sets: readonly Words[],
+  context: CallContext,
+): Promise<readonly RespValue[]> {
   const mset: Words = ['mset', ...sets.flatMap((words) => words.slice(1))];
-  const [reply = null] = (await sender.send([mset], true, false, sets)).replies;
-  return errorIn(reply) === undefined ? sets.map(() => reply) : (await sender.send(sets, true)).replies;
-}
-
-function isSmall(commands: readonly Words[]): boolean {
-  const bytesOf = (words: Words): number => words.reduce((sum, word) => sum + 4 + byteLength(word), 4);
-  return (
-    commands.length <= KEYS_PER_REQUEST &&
-    commands.reduce((sum, words) => sum + bytesOf(words), 0) <= SMALL_REQUEST_BYTES
-  );
+  const [reply = null] = (await root.execute([mset], context, keysOf(sets))).replies;
+  return errorIn(reply) === undefined ? sets.map(() => reply) : (await root.execute(sets, context)).replies;
 }
 
 function isOfSomeKeys({ outcome, code }: MemDbError): boolean {

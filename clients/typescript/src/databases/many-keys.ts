@@ -1,6 +1,6 @@
 import { MemDbError, withoutOutcome } from '@memdb/protocol';
 import type { Key } from '../options.js';
-import type { ManyResult } from '../request/batch.js';
+import type { ManyResult } from '../request/many-result.js';
 
 /** What one key of a `getMany` or `setMany` has come to. */
 export type Outcome<Result> = Omit<ManyResult<Result>, 'key'>;

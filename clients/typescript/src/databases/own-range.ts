@@ -1,5 +1,5 @@
 import { DATABASES, PARTITIONED_DATABASES } from '@memdb/protocol';
-import type { OperationOptions } from '../options.js';
+import type { CallContext } from '../request/call-context.js';
 import { badArgument } from '../request/failures.js';
 
 interface RangeGrants {
@@ -7,7 +7,7 @@ interface RangeGrants {
   readonly atomicCount?: number;
 }
 
-type AskStatus = (options: OperationOptions) => Promise<Readonly<Record<string, unknown>>>;
+type AskStatus = (context: CallContext | undefined) => Promise<Readonly<Record<string, unknown>>>;
 
 /** The atomic databases of the client's access key, as far as it has learnt them. */
 export class OwnRange {
@@ -29,13 +29,13 @@ export class OwnRange {
     const { first, count } = this.#range;
     if (own < count) return first + own;
     // An application may have got more databases since. If the question fails, the next such call asks again.
-    this.learn({}).catch(() => {});
+    this.learn().catch(() => {});
     throw badArgument(`this access key has the atomic databases 0 to ${count - 1}, and not ${own}.`);
   }
 
   /** Learns nothing if the access key changes meanwhile. Rejects with MemDbError. */
-  learn(options: OperationOptions): Promise<void> {
-    this.#learning ??= this.#ask(options).finally(() => {
+  learn(context?: CallContext): Promise<void> {
+    this.#learning ??= this.#ask(context).finally(() => {
       this.#learning = undefined;
     });
     return this.#learning;
@@ -46,11 +46,11 @@ export class OwnRange {
     this.#keyChanges++;
   }
 
-  async #ask(options: OperationOptions): Promise<void> {
+  async #ask(context: CallContext | undefined): Promise<void> {
     const keyChange = this.#keyChange();
     if (keyChange !== undefined) await keyChange;
     const keyChanges = this.#keyChanges;
-    const { accessKey } = await this.#askStatus(options);
+    const { accessKey } = await this.#askStatus(context);
     const { atomicFrom, atomicCount = PARTITIONED_DATABASES } =
       (accessKey as { readonly grants: RangeGrants } | undefined)?.grants ?? {};
     const count = atomicFrom === undefined ? DATABASES - PARTITIONED_DATABASES : atomicCount;

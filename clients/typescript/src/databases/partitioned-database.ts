@@ -10,10 +10,18 @@ import {
   Opcode,
   viewOf,
 } from '@memdb/protocol';
-import { checkedBytes, checkedKey, checkedKeyBytes, checkedKeys, checkedPairs, prefixOf } from '../calls/arguments.js';
-import { checkOptions } from '../calls/call-options.js';
+import {
+  checkedBytes,
+  checkedKeyBytes,
+  checkedKeys,
+  checkedPairs,
+  ownKey,
+  ownKeyBytes,
+  prefixOf,
+} from '../calls/arguments.js';
+import type { CallKind } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
-import { type Change, type ChangeResult, wireChangeOperation } from '../calls/change.js';
+import { type Change, type ChangeResult, casRequest, readCasVerdict, wireChangeRequest } from '../calls/change.js';
 import { KeyScan, SCAN_START } from '../calls/key-scan.js';
 import { KeyWatch } from '../calls/key-watch.js';
 import type { CollectionEvent, WatchEvent } from '../calls/watch-event.js';
@@ -36,10 +44,11 @@ import type {
   WriteOptions,
 } from '../options.js';
 import type { ClientPorts } from '../ports.js';
-import type { ManyResult } from '../request/batch.js';
+import { FOR_EVER, GET_BYTES, SET } from '../request/key-requests.js';
+import type { ManyResult } from '../request/many-result.js';
 import { refuseAsText } from '../request/no-text.js';
-import { scanRequest } from '../request/prepared-request.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
+import { ownersOf, scanRequest } from '../request/request.js';
 import { textOf } from '../request/text.js';
 import { nameCalls, runCall } from '../request/tracing.js';
 import type { Database } from './database.js';
@@ -50,12 +59,14 @@ import type { StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison, QuorumKeyCalls } from './key-calls.js';
 import { checkedResults, failed, forManyKeys, resultsOf } from './many-keys.js';
-import { type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
+import { checkedDeletion, type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { partitionedRanges } from './ranges/range-sources.js';
-import { type ReplaceValue, SharedUpdates } from './shared-updates.js';
+import type { AtomicContext } from './root-key.js';
+import type { SharedUpdates } from './shared-updates.js';
 import type { Space } from './space.js';
+import type { ValueStore } from './value-store.js';
 
 type MainStore = QuorumKeyCalls & { space(name: Key): Space };
 
@@ -74,9 +85,9 @@ export class PartitionedDatabase implements Database {
     nameCalls(PartitionedDatabase.prototype, '', DATABASE_CALLS, ({ number }) => ({ store: number }));
   }
 
-  constructor(number: number, client: MainStore, calls: Calls, ports: ClientPorts) {
+  constructor(number: number, client: MainStore, { calls, ports, updates }: AtomicContext) {
     this.#ports = ports;
-    this.#updates = new SharedUpdates({ calls, ports, keys: this, replace: this.#replace });
+    this.#updates = updates;
     this.number = number;
     this.#client = client;
     this.#calls = calls;
@@ -150,7 +161,7 @@ export class PartitionedDatabase implements Database {
         ),
       );
     };
-    return deleteRange(this, deleteKeys, options);
+    return deleteRange(this, deleteKeys, checkedDeletion(options));
   }
 
   async cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean> {
@@ -178,13 +189,7 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(
-      this,
-      this.#updates,
-      this.#ranges,
-      (key, ...call) => this.#calls.whenReady(this.#stored(key), ...call),
-      schema,
-    );
+    return new JsonValues(this, this.#updates, this.#ranges, this.#values, schema);
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -199,8 +204,7 @@ export class PartitionedDatabase implements Database {
   }
 
   entries(options: EntriesOptions = {}): EntryScan {
-    checkOptions('entries', options);
-    const ask = this.#pages(options);
+    const ask = this.#pages('entries', options);
     const encode = (place: ScanPlace): Uint8Array => encodeScanRequest(place, new Uint8Array(0));
     const list: ListNames = async (from) => {
       const { keys, next } = await ask(
@@ -250,39 +254,50 @@ export class PartitionedDatabase implements Database {
 
   /** Text stays text where it can, since that is encoded straight into the connection. Hot path. */
   readonly #stored = (key: Key): Key =>
-    this.number === 0 && typeof key === 'string'
-      ? checkedKey(key)
-      : Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
+    this.number === 0 && typeof key === 'string' ? ownKey(key) : Buffer.concat([this.#prefix, checkedKeyBytes(key)]);
 
-  /** The reply has no value, since a key could not give a retry its former one. */
-  readonly #replace: ReplaceValue = async (key, expected, next, options) => {
-    const operation = wireChangeOperation(
-      this.#calls.prefix.stored(this.#stored(key)),
-      {
+  readonly #values: ValueStore = {
+    context: (kind, options) => this.#calls.context(kind, options),
+    reserve: (context, key, work) => {
+      const target = key === undefined ? undefined : ownersOf(ownKeyBytes(this.#whole(key)));
+      return this.#calls.reserve(context, target).run((reservation) => work(reservation, `database ${this.number}`));
+    },
+    read: (key, context) => this.#calls.sendForKey(GET_BYTES, this.#whole(key), '', context),
+    set: (key, text, context) => this.#calls.sendForKey(SET, this.#whole(key), text, context),
+    replace: async (key, expected, text, keepsExpiry, context) => {
+      if (expected === undefined || !keepsExpiry)
+        return this.#calls.send(casRequest(this.#whole(key), expected, text, context, readCasVerdict), context);
+      // The reply has no value, since a key could not give a retry its former one.
+      const change = {
         condition: { kind: 'value', value: expected },
-        effect: { kind: 'put', value: checkedBytes(next) },
+        effect: { kind: 'put', value: checkedBytes(text) },
         expiry: { kind: 'keep' },
         tells: 'nothing',
-      },
-      { ttlMs: 0 },
-    );
-    return (await this.#calls.serial(operation, options, decodeChangeReply)).applied;
+      } as const;
+      return (await this.#calls.send(wireChangeRequest(this.#whole(key), change, FOR_EVER, decodeChangeReply), context))
+        .applied;
+    },
   };
 
+  /** With the client's `keyPrefix` too. */
+  #whole(key: Key): Key {
+    return this.#calls.prefix.stored(this.#stored(key));
+  }
+
   #scan<Read>(options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
-    checkOptions('a listing', options);
-    const ask = this.#pages(options);
+    const ask = this.#pages('a listing', options);
     return new KeyScan(
       (place) => runCall('keys', options?.prefix, this.number, () => ask(place)),
       (key) => read(this.#shown(key)),
     );
   }
 
-  #pages(options: KeysOptions | undefined): (place: ScanPlace) => Promise<ScanReply> {
+  #pages(kind: CallKind, options: KeysOptions | undefined): (place: ScanPlace) => Promise<ScanReply> {
+    const context = this.#calls.context(kind, options);
     const prefix = this.#listed(prefixOf(options));
-    const ask = this.#calls.createSeriesSender(options);
+    const ask = this.#calls.createSeriesSender();
     return async (place) => {
-      const page = await ask(scanRequest(Opcode.scan, place, prefix));
+      const page = await ask(scanRequest(Opcode.scan, place, prefix), context);
       return { ...page, keys: page.keys.filter((key) => this.#has(key)) };
     };
   }

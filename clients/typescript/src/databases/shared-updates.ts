@@ -1,34 +1,19 @@
-import { type MemDbError, NameMap, textBytes } from '@memdb/protocol';
-import { ownKeyBytes } from '../calls/arguments.js';
-import type { Calls } from '../calls/calls.js';
-import type { CasOptions, Key, OperationOptions } from '../options.js';
+import { Consistency, type MemDbError, NameMap } from '@memdb/protocol';
+import type { Key } from '../options.js';
 import type { ClientPorts } from '../ports.js';
+import type { CallContext } from '../request/call-context.js';
+import { FOR_EVER, type Lifetime } from '../request/key-requests.js';
 import { pause } from '../request/retry.js';
-import { bytesOf, byteTextOf } from '../request/text.js';
-import { PART_OF_CALL } from './home.js';
-import type { Updates, UpdateWork } from './json-codec.js';
-import type { KeyCalls } from './key-calls.js';
-import { pauseAfterConflicts, TURN_MS_MAX } from './transaction-call.js';
+import { bytesOf, nameTextOf } from '../request/text.js';
+import { pauseAfterConflicts, TURN_MS_MAX } from './conflicts.js';
+import type { UpdateWork } from './json-codec.js';
 import { Update, type UpdateRun } from './update.js';
-
-/** Like `cas`, but the key keeps the expiry that it has at that moment. */
-export type ReplaceValue = (
-  key: Key,
-  expected: Uint8Array,
-  next: string,
-  options: OperationOptions,
-) => Promise<boolean>;
-
-interface Context {
-  readonly keys: Pick<KeyCalls, 'getBytes' | 'cas'>;
-  readonly replace: ReplaceValue;
-  readonly calls: Calls;
-  readonly ports: ClientPorts;
-}
+import type { ValueStore } from './value-store.js';
 
 /** The updates of one key that are in no round. */
 interface Line {
   readonly name: string;
+  readonly store: ValueStore;
   readonly key: Key;
   waiting: Update[];
   /** How many may share a round. It shrinks while their value is refused, until the update that causes this is alone. */
@@ -46,7 +31,6 @@ interface Step {
 
 /** A round begins no further function after this time. */
 const ROUND_MS_MAX = 50;
-const QUORUM = { consistency: 'quorum' } as const;
 const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
   'value-too-large',
   'frame-too-large',
@@ -55,32 +39,38 @@ const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The updates of one client in one space or database (docs/design/transactions-and-locks.md#updates). A **round** reads a key, runs the functions
+ * The updates of one client (docs/design/transactions-and-locks.md#updates). A **round** reads a key, runs the functions
  * that wait for it one after the other, and stores the last result by one compare-and-set.
  *
  * Invariant: **a run counts only once the value that it got is known to have been the key's**.
  */
-export class SharedUpdates implements Updates {
-  readonly #context: Context;
+export class SharedUpdates {
+  readonly #ports: ClientPorts;
   readonly #lines: NameMap<Line> = new NameMap();
   #endOfTurn: Promise<void> | undefined = undefined;
 
-  constructor(context: Context) {
-    this.#context = context;
+  constructor(ports: ClientPorts) {
+    this.#ports = ports;
   }
 
-  /** Throws MemDbError for a bad argument. */
-  run<Result>(key: Key, work: UpdateWork<Result>, options: CasOptions | undefined): Promise<Result> {
-    const name = byteTextOf(key, ownKeyBytes(key));
-    const update = new Update(this.#context.calls, this.#context.ports, work, options);
-    this.#lineOf(name, typeof key === 'string' ? key : textBytes(name)).waiting.push(update);
-    return update.result as Promise<Result>;
+  /** Nobody may change the bytes of `key`. */
+  run<Result>(store: ValueStore, key: Key, work: UpdateWork<Result>, context: CallContext): Promise<Result> {
+    return store.reserve(context, undefined, (reservation, storeName) => {
+      const update = new Update(this.#ports, work, reservation.context);
+      const name = `${storeName.length} ${storeName}${nameTextOf(key)}`;
+      const join = (): void => void this.#lineOf({ name, store, key }).waiting.push(update);
+      // It must share no round with the updates before a `drop`.
+      const turn = reservation.turn();
+      if (turn === undefined) join();
+      else void turn.then(join);
+      return update.result as Promise<Result>;
+    });
   }
 
-  #lineOf(name: string, key: Key): Line {
+  #lineOf({ name, store, key }: Pick<Line, 'name' | 'store' | 'key'>): Line {
     let line = this.#lines.get(name);
     if (line === undefined) {
-      line = { name, key, waiting: [], most: Number.POSITIVE_INFINITY, conflicts: 0, wasSlow: false };
+      line = { name, store, key, waiting: [], most: Number.POSITIVE_INFINITY, conflicts: 0, wasSlow: false };
       this.#lines.set(name, line);
       void this.#serve(line);
     }
@@ -88,7 +78,7 @@ export class SharedUpdates implements Updates {
   }
 
   async #serve(line: Line): Promise<void> {
-    const { timers, random } = this.#context.ports;
+    const { timers, random } = this.#ports;
     do {
       // The callers that were just answered may call again.
       this.#endOfTurn ??= new Promise((resolve) =>
@@ -111,8 +101,7 @@ export class SharedUpdates implements Updates {
   async #runRound(line: Line, updates: readonly Update[]): Promise<boolean> {
     let stored: Uint8Array | undefined;
     try {
-      const options = Object.assign(this.#limitsOf(updates, 0), QUORUM);
-      stored = await this.#context.keys.getBytes(line.key, options);
+      stored = await line.store.read(line.key, this.#contextOf(updates, 0, FOR_EVER));
     } catch (thrown) {
       for (const update of updates) update.finish({ thrown });
       return false;
@@ -132,24 +121,24 @@ export class SharedUpdates implements Updates {
     updates: readonly Update[],
     stored: Uint8Array | undefined,
   ): Promise<{ steps: Step[]; unrun: Update[] }> {
-    const { clock } = this.#context.ports;
+    const { clock } = this.#ports;
     const endMs = clock.monotonicMs() + ROUND_MS_MAX;
     const steps: Step[] = [];
     let text: string | undefined;
-    let expiresAt: Date | undefined;
+    let expiresAtMs = 0;
     for (let at = 0; at < updates.length; at++) {
       const update = updates[at] as Update;
       if (update.isEnded) continue;
       // No update may get a value that has expired. One that keeps the expiry leaves that question to the nodes' clocks.
       const mayHaveExpired =
-        expiresAt !== undefined && (update.lifetime === undefined || expiresAt.getTime() <= (clock.wallMs?.() ?? 0));
+        expiresAtMs !== 0 && (update.lifetime === undefined || expiresAtMs <= (clock.wallMs?.() ?? 0));
       if (at !== 0 && (clock.monotonicMs() >= endMs || mayHaveExpired)) return { steps, unrun: updates.slice(at) };
       const running = this.#runOrLeave(line, update, text === undefined ? stored : bytesOf(text), text === undefined);
       const run = running instanceof Promise ? await running : running;
       if (run !== undefined) steps.push({ update, run });
       if (run?.next === undefined) continue;
       text = run.next.text;
-      expiresAt = update.lifetime?.expiresAt;
+      expiresAtMs = update.context.expiresAtMs;
     }
     return { steps, unrun: [] };
   }
@@ -161,7 +150,7 @@ export class SharedUpdates implements Updates {
     bytes: Uint8Array | undefined,
     isStored: boolean,
   ): UpdateRun | undefined | Promise<UpdateRun | undefined> {
-    const { timers } = this.#context.ports;
+    const { timers } = this.#ports;
     const { lateRun, isSlow } = update;
     update.lateRun = undefined;
     const running = lateRun && areEqual(lateRun.given, bytes) ? lateRun : update.run(bytes);
@@ -178,26 +167,23 @@ export class SharedUpdates implements Updates {
         const open = unlessFinal(update, run, isStored);
         if (!hasLeft || open === undefined) return resolve(open);
         [update.lateRun, update.isSlow] = [run, true];
-        this.#lineOf(line.name, line.key).waiting[isSlow ? 'unshift' : 'push'](update);
+        this.#lineOf(line).waiting[isSlow ? 'unshift' : 'push'](update);
       });
     });
   }
 
   /** Stores the last result, and ends the calls whose fate is known. Returns whether it has met a conflict. */
   async #write(line: Line, stored: Uint8Array | undefined, steps: readonly Step[]): Promise<boolean> {
-    const { keys, replace, ports } = this.#context;
     const writers = steps.filter(({ run }) => run.next !== undefined).map(({ update }) => update);
     const text = steps.findLast(({ run }) => run.next !== undefined)?.run.next?.text;
     if (text === undefined) return false;
     const lifetime = writers.findLast((update) => update.lifetime)?.lifetime;
     // A write that began just before the deadline would needlessly end as `unknown`.
-    const limits = this.#limitsOf(writers, 0.5);
-    for (const update of writers) update.onWriteBegun(limits.timeoutMs, limits.signal !== undefined);
+    const context = this.#contextOf(writers, 0.5, lifetime ?? FOR_EVER);
+    for (const update of writers) update.onWriteBegun(context.timeoutMs, context.signal !== undefined);
     let hasConflict = false;
     try {
-      hasConflict = !(await (lifetime || stored === undefined
-        ? keys.cas(line.key, stored, text, { ...limits, ...lifetime })
-        : replace(line.key, stored, text, limits)));
+      hasConflict = !(await line.store.replace(line.key, stored, text, lifetime === undefined, context));
       line.most *= 2;
       for (const { update, run } of steps)
         if (hasConflict) update.conflicts++;
@@ -210,21 +196,20 @@ export class SharedUpdates implements Updates {
         if (isSplit) update.refusal = thrown as MemDbError;
         else update.finish({ thrown });
     }
-    for (const update of writers) update.onWriteEnded(ports.clock.monotonicMs());
+    for (const update of writers) update.onWriteEnded(this.#ports.clock.monotonicMs());
     return hasConflict;
   }
 
   /** A request has the time of the most patient call, which is at least `share` of its whole. It has the signal of a single call. */
-  #limitsOf(updates: readonly Update[], share: number): OperationOptions & { readonly timeoutMs: number } {
-    const nowMs = this.#context.ports.clock.monotonicMs();
+  #contextOf(updates: readonly Update[], share: number, { ttlMs, expiresAtMs }: Lifetime): CallContext {
+    const nowMs = this.#ports.clock.monotonicMs();
     const most = updates.reduce(
       (ms, { endMs, timeoutMs }) => Math.max(ms, Math.min(timeoutMs, endMs - nowMs), share * timeoutMs),
       1,
     );
     const signal = updates.length === 1 ? updates[0]?.signal : undefined;
-    // Spreading an object that has a symbol as a key is slow.
-    const limits = { timeoutMs: Math.ceil(most), [PART_OF_CALL]: true };
-    return signal === undefined ? limits : Object.assign(limits, { signal });
+    const { context } = updates[0] as Update;
+    return context.with({ timeoutMs: Math.ceil(most), signal, level: Consistency.quorum, ttlMs, expiresAtMs });
   }
 }
 

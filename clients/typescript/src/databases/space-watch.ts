@@ -11,11 +11,10 @@ import {
 } from '@memdb/protocol';
 import { pollLogs, type SendPoll, type WatchSource } from '../calls/watch-source.js';
 import { arrayOf, checkedReply, readNumber } from '../collections/replies.js';
-import type { OperationOptions } from '../options.js';
+import type { CallContext } from '../request/call-context.js';
 import { badArgument } from '../request/failures.js';
-import { asPartOfCall } from './home.js';
 import { listOrderedNames } from './ordered-names.js';
-import type { Claim, RootKey, Words } from './root-key.js';
+import type { RootKey, Words } from './root-key.js';
 import { WatchedKeys } from './watched-keys.js';
 
 /** By name, with one character for each byte. */
@@ -23,7 +22,6 @@ type Versions = Map<string, number>;
 
 /** A watch cannot resume without the versions that it had seen, so its token says nothing. */
 const TOKEN: Uint8Array = Uint8Array.of(1);
-const OF_WATCH: Claim = { keys: () => [], isWrite: false, isOfWatch: true };
 
 /**
  * The source of a watch on a space (docs/design/watch.md#spaces). It follows the space's own key, and after each change of that
@@ -53,32 +51,28 @@ export class SpaceWatch {
     this.#outer = this.#outerFromNow();
   }
 
-  readonly source: WatchSource = async (request, send, options) => {
+  readonly source: WatchSource = async (request, send, context) => {
     const { calls } = this.#root;
-    if (this.#era !== calls.era) return this.#begin(request, send, options);
-    if (this.#unread.length === 0) await this.#findChanges(request, send, options);
-    const read = await this.#keys.readSome(this.#unread, options);
-    if (this.#era !== calls.era) return this.#begin(request, send, options);
+    if (this.#era !== calls.era) return this.#begin(request, send, context);
+    if (this.#unread.length === 0) await this.#findChanges(request, send, context);
+    const read = await this.#keys.readSome(this.#unread, context);
+    if (this.#era !== calls.era) return this.#begin(request, send, context);
     this.#unread = this.#unread.slice(read.length);
     this.#isListing &&= this.#unread.length !== 0;
     return this.#reply(false, this.#toReport(read));
   };
 
   /** Later calls wait while a watch from `now` lists the space. If that takes long, it begins with a gap instead. */
-  async #begin(
-    { prefix, token, isFromNow }: WatchRequest,
-    send: SendPoll,
-    options: OperationOptions,
-  ): Promise<WatchReply> {
+  async #begin({ prefix, token, isFromNow }: WatchRequest, send: SendPoll, context: CallContext): Promise<WatchReply> {
     if (token.length !== 0 && Buffer.compare(token, TOKEN) !== 0)
       throw badArgument('from is no token of a watch on a space.');
-    const { calls, ports } = this.#root;
+    const { calls, ports } = this.#root.client;
     const endMs = ports.clock.monotonicMs() + calls.timeoutOf(undefined) / 2;
     this.#outer = this.#outerFromNow();
-    await this.#follow(0, send, options);
+    await this.#follow(0, send, context);
     const { era } = calls;
-    const versions = isFromNow ? await this.#list(prefix, options, endMs) : undefined;
-    if (versions !== undefined) await this.#readExpiry(options);
+    const versions = isFromNow ? await this.#list(prefix, context, endMs) : undefined;
+    if (versions !== undefined) await this.#readExpiry(context);
     this.#era = era;
     this.#reported = versions ?? new Map();
     this.#unread = [];
@@ -86,16 +80,16 @@ export class SpaceWatch {
     return this.#reply(this.#isListing, []);
   }
 
-  async #findChanges({ prefix, waitMs, due }: WatchRequest, send: SendPoll, options: OperationOptions): Promise<void> {
-    if (!this.#isStale) await this.#follow(due.length === 0 ? waitMs : 0, send, options);
+  async #findChanges({ prefix, waitMs, due }: WatchRequest, send: SendPoll, context: CallContext): Promise<void> {
+    if (!this.#isStale) await this.#follow(due.length === 0 ? waitMs : 0, send, context);
     if (!this.#isStale) {
       this.#unread = due;
       return;
     }
     // The place in the logs comes first.
-    if (this.#outer.token === 'now') await this.#follow(0, send, options);
-    const versions = (await this.#list(prefix, options, Number.POSITIVE_INFINITY)) as Versions;
-    const hasNewExpiry = await this.#readExpiry(options);
+    if (this.#outer.token === 'now') await this.#follow(0, send, context);
+    const versions = (await this.#list(prefix, context, Number.POSITIVE_INFINITY)) as Versions;
+    const hasNewExpiry = await this.#readExpiry(context);
     const changed = [...versions.keys()].filter(
       (name) => hasNewExpiry || versions.get(name) !== this.#reported.get(name),
     );
@@ -105,8 +99,8 @@ export class SpaceWatch {
   }
 
   /** Returns whether the expiry of the whole space differs from that in a reported event. */
-  async #readExpiry(options: OperationOptions): Promise<boolean> {
-    const { replies } = await this.#root.query([[SpaceCommand.size]], asPartOfCall(options), OF_WATCH);
+  async #readExpiry(context: CallContext): Promise<boolean> {
+    const { replies } = await this.#root.query([[SpaceCommand.size]], context);
     const [, , expiresAtMs = 0] = arrayOf(readNumber)(checkedReply(replies[0]));
     const isNew = expiresAtMs !== this.#keys.spaceExpiryMs;
     this.#keys.spaceExpiryMs = expiresAtMs;
@@ -114,8 +108,8 @@ export class SpaceWatch {
   }
 
   /** Polls once. After a gap it begins anew, since the listing that follows one scans all keys of the cluster. */
-  async #follow(waitMs: number, send: SendPoll, options: OperationOptions): Promise<void> {
-    const reply = await pollLogs(this.#outer.request(waitMs), send, options);
+  async #follow(waitMs: number, send: SendPoll, context: CallContext): Promise<void> {
+    const reply = await pollLogs(this.#outer.request(waitMs), send, context);
     const news = this.#outer.take(reply);
     this.#nowMs = reply.nowMs;
     this.#isStale ||= reply.isGap || news.some((one) => 'key' in one && Buffer.compare(one.key, this.#key) === 0);
@@ -127,12 +121,12 @@ export class SpaceWatch {
   }
 
   /** Undefined if it is not done by `endMs`. */
-  async #list(prefix: Uint8Array, options: OperationOptions, endMs: number): Promise<Versions | undefined> {
-    const query = (command: Words) => this.#root.query([command], asPartOfCall(options), OF_WATCH);
+  async #list(prefix: Uint8Array, context: CallContext, endMs: number): Promise<Versions | undefined> {
+    const query = (command: Words) => this.#root.query([command], context);
     const list = listOrderedNames(query, prefix);
     const versions: Versions = new Map();
     for (let place: Uint8Array | undefined = new Uint8Array(0); place !== undefined;) {
-      if (this.#root.ports.clock.monotonicMs() >= endMs) return undefined;
+      if (this.#root.client.ports.clock.monotonicMs() >= endMs) return undefined;
       const { items, next } = await list(place);
       const names = items.map(({ name }) => name);
       const reply = names.length === 0 ? null : (await query(['memdb.versions', ...names])).replies[0];

@@ -1,24 +1,21 @@
 import { CollectionType, SpaceCommand } from '@memdb/protocol';
 import { checkedOptions, ownKeyBytes } from '../calls/arguments.js';
-import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
 import type { WatchSource } from '../calls/watch-source.js';
 import { checkedExpireOptions, type ExpireOptions } from '../collections/collection.js';
 import { arrayOf, checkedReply, readBoolean, readNumber } from '../collections/replies.js';
 import type { Key, OperationOptions } from '../options.js';
+import { Kind } from '../order/place.js';
 import { badArgument } from '../request/failures.js';
-import { byteTextOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
 import { AtomicKeys } from './atomic-keys.js';
 import type { ListNames } from './entries.js';
-import { asPartOfCall, type CallWork, type Home } from './home.js';
 import type { QueryNames } from './names-page.js';
 import { listOrderedNames } from './ordered-names.js';
 import type { RangeOptions } from './ranges/range-options.js';
 import { RangeScan } from './ranges/range-scan.js';
 import { partitionedRanges } from './ranges/range-sources.js';
-import { type AtomicContext, RootKey, type Words } from './root-key.js';
-import type { SpaceCalls } from './space-calls.js';
+import { type AtomicContext, NO_KEYS, RootKey, type Words, type WriteTraits } from './root-key.js';
 import { SpaceWatch } from './space-watch.js';
 
 export interface SpaceSize {
@@ -31,30 +28,7 @@ export interface SpaceSize {
 export type SpacesOptions = Omit<RangeOptions, 'delimiter' | 'values'>;
 
 /** No key has the empty name, so the calls on a whole space keep their order under it. */
-const WHOLE_SPACE = (): Key[] => [''];
-
-class SpaceHome implements Home {
-  readonly store: Key;
-  readonly #key: Uint8Array;
-  readonly #name: string;
-  readonly #spaces: SpaceCalls;
-
-  constructor(name: Key, calls: Calls, spaces: SpaceCalls) {
-    const stored = calls.prefix.stored(name);
-    this.#key = ownKeyBytes(stored);
-    this.#name = byteTextOf(stored, this.#key);
-    this.#spaces = spaces;
-    this.store = typeof name === 'string' ? name : Uint8Array.from(name);
-  }
-
-  storedKey(): Uint8Array {
-    return this.#key;
-  }
-
-  run<Result>(options: OperationOptions | undefined, work: CallWork<Result>, isDrop = false): Promise<Result> {
-    return this.#spaces.run(this.#name, isDrop, options, work);
-  }
-}
+const WHOLE_SPACE: readonly Key[] = [''];
 
 /**
  * Keys that change together; get one with `db.space(name)`. A space exists while it has a key or an expiry, and an absent one is empty. A call
@@ -63,7 +37,7 @@ class SpaceHome implements Home {
 export class Space extends AtomicKeys {
   /** The name with which the handle was made. */
   readonly name: Key;
-  readonly #home: SpaceHome;
+  readonly #key: Uint8Array;
   readonly #root: RootKey;
 
   static {
@@ -73,12 +47,12 @@ export class Space extends AtomicKeys {
     }));
   }
 
-  constructor(name: Key, context: AtomicContext, spaces: SpaceCalls) {
-    const home = new SpaceHome(name, context.calls, spaces);
-    const root = new RootKey(context, home);
+  constructor(name: Key, client: AtomicContext) {
+    const key = ownKeyBytes(client.calls.prefix.stored(name));
+    const root = new RootKey(client, typeof name === 'string' ? name : Uint8Array.from(name), key);
     super(root);
-    this.name = home.store;
-    this.#home = home;
+    this.name = root.store as Key;
+    this.#key = key;
     this.#root = root;
   }
 
@@ -114,8 +88,7 @@ export class Space extends AtomicKeys {
    * transactions included, and the later ones wait for it. A later write creates the space anew.
    */
   async drop(options?: OperationOptions): Promise<boolean> {
-    checkOptions('this call', options);
-    return this.#home.run(options, (_, given) => this.#write([SpaceCommand.drop], asPartOfCall(given ?? {})), true);
+    return this.#write([SpaceCommand.drop], options, NO_KEYS, { kind: Kind.alone });
   }
 
   protected listNames(query: QueryNames, prefix: Uint8Array): ListNames {
@@ -123,18 +96,27 @@ export class Space extends AtomicKeys {
   }
 
   protected createWatchSource(): WatchSource {
-    return new SpaceWatch(this.#root, this.#home.storedKey()).source;
+    return new SpaceWatch(this.#root, this.#key).source;
   }
 
   async #facts(options: OperationOptions | undefined): Promise<number[]> {
-    checkOptions('this call', options);
-    const { replies } = await this.#root.query([[SpaceCommand.size]], options, { keys: WHOLE_SPACE, isWrite: false });
+    const context = this.#root.calls.context('this call', options);
+    const { replies } = await this.#root.query([[SpaceCommand.size]], context, WHOLE_SPACE);
     return arrayOf(readNumber)(checkedReply(replies[0]));
   }
 
-  async #write(command: Words, options: OperationOptions | undefined): Promise<boolean> {
-    checkOptions('this call', options);
-    const { replies } = await this.#root.execute([command], options, false, { keys: WHOLE_SPACE, isWrite: true });
+  async #write(
+    command: Words,
+    options: OperationOptions | undefined,
+    keys = WHOLE_SPACE,
+    traits?: WriteTraits,
+  ): Promise<boolean> {
+    const { replies } = await this.#root.execute(
+      [command],
+      this.#root.calls.context('this call', options),
+      keys,
+      traits,
+    );
     return readBoolean(checkedReply(replies[0]));
   }
 }

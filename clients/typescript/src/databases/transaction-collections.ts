@@ -1,4 +1,5 @@
 import type { RespValue } from '@memdb/protocol';
+import { ownValue } from '../calls/arguments.js';
 import { Scan } from '../calls/scan.js';
 import { Collection } from '../collections/collection.js';
 import { type Command, type Commands, checkCollectionOptions } from '../collections/collection-commands.js';
@@ -9,7 +10,6 @@ import { SetOf } from '../collections/set-of.js';
 import { SortedSet } from '../collections/sorted-set.js';
 import type { Value } from '../options.js';
 import { refuseAsText } from '../request/no-text.js';
-import { ownBytes } from './transaction-writes.js';
 
 /** What a transaction does for the handle of one collection. */
 export interface CollectionAccess {
@@ -156,5 +156,5 @@ async function popMembers(access: CollectionAccess, count: Value | undefined): P
 }
 
 function checked([name, ...words]: Command): Command {
-  return [name, ...words.map(ownBytes)];
+  return [name, ...words.map(ownValue)];
 }

@@ -1,17 +1,13 @@
 import { AsyncResource } from 'node:async_hooks';
 import { MemDbError } from '@memdb/protocol';
-import { checkOptions } from '../calls/call-options.js';
-import type { Calls } from '../calls/calls.js';
-import { expiryOf } from '../calls/settings.js';
 import { Alarm } from '../connection/alarm.js';
-import type { CasOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
+import type { CallContext } from '../request/call-context.js';
+import type { Lifetime } from '../request/key-requests.js';
 import { onAbort } from '../request/on-abort.js';
 import { runCallback } from '../request/tracing.js';
+import { unfinishedError } from './conflicts.js';
 import { type Encoded, isThenable, type UpdateWork } from './json-codec.js';
-import { unfinishedError } from './transaction-call.js';
-
-type Lifetime = Pick<CasOptions, 'ttlMs' | 'expiresAt'>;
 
 /** One run of a function: the bytes that it got, and what it has returned or else thrown. */
 export interface UpdateRun {
@@ -23,6 +19,8 @@ export interface UpdateRun {
 /** One call of `update`. It ends by itself at its deadline, or when its signal fires. */
 export class Update {
   readonly result: Promise<unknown>;
+  /** That of its steps. */
+  readonly context: CallContext;
   readonly timeoutMs: number;
   readonly endMs: number;
   readonly signal: AbortSignal | undefined;
@@ -45,15 +43,12 @@ export class Update {
   #reject!: (error: unknown) => void;
   #state: 'waiting' | 'running' | 'writing' | 'writing-alone' = 'waiting';
 
-  /** Throws MemDbError for invalid options, and for a signal that has fired. */
-  constructor(calls: Calls, ports: ClientPorts, work: UpdateWork<unknown>, options: CasOptions | undefined) {
-    checkOptions('a conditional write', options);
-    this.timeoutMs = calls.timeoutOf(options);
+  constructor(ports: ClientPorts, work: UpdateWork<unknown>, context: CallContext) {
+    this.context = context;
+    this.timeoutMs = context.timeoutMs;
     this.endMs = ports.clock.monotonicMs() + this.timeoutMs;
-    this.signal = options?.signal;
-    const { ttlMs, expiresAtMs } = expiryOf(options);
-    this.lifetime = ttlMs !== 0 ? { ttlMs } : expiresAtMs === 0 ? undefined : { expiresAt: new Date(expiresAtMs) };
-    if (this.signal?.aborted === true) throw this.#unfinishedError();
+    this.signal = context.signal;
+    this.lifetime = context.ttlMs + context.expiresAtMs === 0 ? undefined : context;
     this.#work = work;
     this.result = new Promise((resolve, reject) => {
       this.#resolve = resolve;

@@ -1,6 +1,6 @@
 import { type CollectionTypeName, type MemDbError, SpaceCommand, type WatchedVersion } from '@memdb/protocol';
 import { arrayOf, checkedReply, readBytes, readNumber } from '../collections/replies.js';
-import type { OperationOptions } from '../options.js';
+import type { CallContext } from '../request/call-context.js';
 import type { RootKey, Words } from './root-key.js';
 
 /** The most keys whose values one request reads. */
@@ -21,12 +21,12 @@ export class WatchedKeys {
   }
 
   /** Reads the first keys. A request whose reply would be too long is sent again with half of them. */
-  async readSome(names: readonly Uint8Array[], options: OperationOptions): Promise<WatchedVersion[]> {
+  async readSome(names: readonly Uint8Array[], context: CallContext): Promise<WatchedVersion[]> {
     const versions: WatchedVersion[] = [];
     for (let bytes = 0; versions.length < names.length && bytes < REPLY_BYTES;) {
       const part = names.slice(versions.length, versions.length + this.#keysPerRead);
       try {
-        for (const version of await this.#read(part, options)) {
+        for (const version of await this.#read(part, context)) {
           versions.push(version);
           bytes += version.value?.length ?? 0;
         }
@@ -40,11 +40,11 @@ export class WatchedKeys {
     return versions;
   }
 
-  async #read(names: readonly Uint8Array[], options: OperationOptions): Promise<WatchedVersion[]> {
+  async #read(names: readonly Uint8Array[], context: CallContext): Promise<WatchedVersion[]> {
     const commands = names.flatMap((name) => READS_OF_KEY.map((command): Words => [command, name]));
     const { isSpace } = this.#root;
     if (isSpace) commands.push([SpaceCommand.size], ['memdb.versions', ...names]);
-    const { replies, stamp: ofRoot } = await this.#root.query(commands, options, { keys: () => names, isWrite: false });
+    const { replies, stamp: ofRoot } = await this.#root.query(commands, context);
     const versions = isSpace ? arrayOf(readNumber)(checkedReply(replies.at(-1))) : undefined;
     const [, , ofSpaceMs = 0] = isSpace ? arrayOf(readNumber)(checkedReply(replies.at(-2))) : [];
     if (ofSpaceMs !== this.spaceExpiryMs) this.spaceExpiryMs = Number.NaN;

@@ -20,11 +20,10 @@ export class SerialKeys {
   readonly #hashes: Int32Array = new Int32Array(SLOTS);
   readonly #untilMs: Float64Array = new Float64Array(SLOTS);
   readonly #overlaps: (Overlaps | undefined)[] = new Array(SLOTS).fill(undefined);
-  #lastUntilMs = 0;
 
   add(hash: number, nowMs: number): void {
     this.#hashes[hash & (SLOTS - 1)] = hash;
-    this.#untilMs[hash & (SLOTS - 1)] = this.#lastUntilMs = nowMs + MEMORY_MS;
+    this.#untilMs[hash & (SLOTS - 1)] = nowMs + MEMORY_MS;
   }
 
   /** Notes that a plain write follows an unanswered one. On a hot key, the repeat of such a write would always find a change. */
@@ -36,10 +35,6 @@ export class SerialKeys {
       overlaps.lastMs = nowMs;
       if (++overlaps.count === HOT_OVERLAPS) this.add(hash, nowMs);
     }
-  }
-
-  hasAny(nowMs: number): boolean {
-    return nowMs < this.#lastUntilMs;
   }
 
   has(hash: number, nowMs: number): boolean {

@@ -1,8 +1,8 @@
 import { Consistency, Opcode } from '@memdb/protocol';
 import type { Link } from '../connection/link.js';
 import type { Turn } from '../connection/turn.js';
-import type { Operation } from '../request/operation.js';
-import { BUCKETS, bucketOf } from './call-order.js';
+import { BUCKETS, bucketOf } from '../order/call-order.js';
+import type { Call } from '../request/call.js';
 import type { Routes } from './routes.js';
 
 /** The reads of one turn go to one replica, and share a message. After so many, the next replica takes over. */
@@ -43,13 +43,13 @@ export class SharedReads {
   }
 
   /** The connection for a read that follows no other call. Undefined if it must take its key's usual one. */
-  pick(read: Operation, routes: Routes): Link | undefined {
-    if (read.attempts !== 0 || this.#hasWrittenAtOne) return undefined;
+  pick(read: Call, routes: Routes): Link | undefined {
+    if (read.failures !== 0 || this.#hasWrittenAtOne) return undefined;
     // The level of a `quorumGet` is a number of replies, and 0 stands for a majority.
     const isQuorum =
-      read.opcode === Opcode.quorumGet
-        ? read.level === 0 && this.#hasSerialWrite[bucketOf(read.hash)] === 0
-        : read.level === Consistency.quorum;
+      read.request.opcode === Opcode.quorumGet
+        ? read.context.level === 0 && this.#hasSerialWrite[bucketOf(read.hash)] === 0
+        : read.context.level === Consistency.quorum;
     const link = isQuorum ? routes.pickReader(read.hash, this.#nextRun()) : undefined;
     return link?.isSilent === false && link.hasCapacity && link.queue.length === 0 ? link : undefined;
   }

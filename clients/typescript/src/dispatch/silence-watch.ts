@@ -2,7 +2,6 @@ import type { MemDbError } from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
 import type { Link } from '../connection/link.js';
 import type { ClientPorts } from '../ports.js';
-import { Form } from '../request/operation.js';
 
 /** Silence is counted in ticks, so that a pause of the program counts against no node. Option `silentAfterMs` has this many. */
 const TICKS = 6;
@@ -115,13 +114,13 @@ export class SilenceWatch {
     let sentAtMs = link.queue.length === 0 ? Number.POSITIVE_INFINITY : 0;
     let busyMs = 0;
     let hasLongPoll = false;
-    for (const operation of link.pending.operations) {
-      if (operation === undefined || operation.form === Form.own) continue;
-      if (operation.prepared?.isLongPoll === true) hasLongPoll = true;
-      else sentAtMs = Math.min(sentAtMs, operation.sentAtMs);
-      const writtenKeys = operation.isWrite ? (operation.part?.indexes.length ?? 0) : 0;
-      const writingMs = Math.min(writtenKeys * MS_PER_WRITTEN_KEY, operation.timeoutMs / 4);
-      busyMs = Math.max(busyMs, operation.sentBytes / BYTES_PER_MS + writingMs);
+    for (const { call, frame, sentAtMs: atMs, sentBytes } of link.pending.current) {
+      if (call.isInternal) continue;
+      if (call.request.isLongPoll === true) hasLongPoll = true;
+      else sentAtMs = Math.min(sentAtMs, atMs);
+      const writtenKeys = call.hasEffect ? (frame?.length ?? 0) : 0;
+      const writingMs = Math.min(writtenKeys * MS_PER_WRITTEN_KEY, call.context.timeoutMs / 4);
+      busyMs = Math.max(busyMs, sentBytes / BYTES_PER_MS + writingMs);
     }
     const isOverdue = nowMs - sentAtMs >= PROBE_TICKS * tickMs + link.roundTripMs;
     const { chunks, pushedBytes } = link;
@@ -165,8 +164,7 @@ export class SilenceWatch {
       if (error === undefined) link.roundTripMs = Math.min(link.roundTripMs, ports.clock.monotonicMs() - sentAtMs);
       else if (error.code === 'unavailable') {
         if (wasUsed) this.#leftAtMs = ports.clock.monotonicMs();
-        // The connection is in the middle of a reply.
-        void Promise.resolve().then(() => leave(link));
+        leave(link);
       }
     });
   }

@@ -9,27 +9,33 @@ import {
   VALUE_BYTES_HARD_MAX,
   withoutOutcome,
 } from '@memdb/protocol';
+import { awaitedBy } from '../order/call-order.js';
 import type { Address } from '../ports.js';
-import { type Operation, State } from './operation.js';
+import { type Call, State } from './call.js';
 
 // The errors that the client itself raises, each with its code, its outcome and advice.
 
 /** The outcome of a request that was sent and never answered: a read had no effect, a write may have had one. */
-function outcomeOfSent(operation: Operation): Outcome {
-  return operation.hasEffect ? 'unknown' : 'not-applied';
+function outcomeOfSent(call: Call): Outcome {
+  return call.hasEffect ? 'unknown' : 'not-applied';
 }
 
 const NO_EFFECT_MESSAGE = 'It had no effect.';
 
-function describeOutcome(operation: Operation, outcome: Outcome): string {
+function describeOutcome(call: Call, outcome: Outcome): string {
   if (outcome === 'not-applied') return NO_EFFECT_MESSAGE;
-  const advice =
-    operation.prepared?.hasId === true ? 'ask `db.resolve(error.operationId)`' : 'read the key to find out';
+  const advice = call.request.hasId === true ? 'ask `db.resolve(error.operationId)`' : 'read the key to find out';
   return `It may have been applied, or may yet be: ${advice}.`;
 }
 
 export function badArgument(message: string): MemDbError {
   return new MemDbError('bad-request', message);
+}
+
+/** The error for an argument that Node.js, and not the client, has refused. */
+export function refusedArgumentError(what: string, cause: unknown): MemDbError {
+  const message = `${what}: ${(cause as Error | undefined)?.message ?? cause}`;
+  return cause instanceof MemDbError ? cause : new MemDbError('bad-request', message, { cause });
 }
 
 export function keyLengthError(length: number): MemDbError {
@@ -54,14 +60,14 @@ export function commandsTooLargeError(bytes: number): MemDbError {
   );
 }
 
-export function timeoutError(operation: Operation, isSent: boolean): MemDbError {
-  const outcome = isSent ? outcomeOfSent(operation) : 'not-applied';
-  const unsent =
-    operation.state === State.waiting ? 'An earlier call on its key did not end' : 'The request could not be sent';
-  const what = isSent ? 'No answer came' : unsent;
-  return new MemDbError('timeout', `${what} within ${operation.timeoutMs} ms. ${describeOutcome(operation, outcome)}`, {
+export function timeoutError(call: Call): MemDbError {
+  const { isSent, state, context } = call;
+  if (state === State.waiting || state === State.held) return behindError(context.timeoutMs, awaitedBy(call));
+  const outcome = isSent ? outcomeOfSent(call) : 'not-applied';
+  const what = isSent ? 'No answer came' : 'The request could not be sent';
+  return new MemDbError('timeout', `${what} within ${context.timeoutMs} ms. ${describeOutcome(call, outcome)}`, {
     outcome,
-    node: operation.link?.node,
+    node: call.attempt?.link.node,
   });
 }
 
@@ -84,7 +90,7 @@ export function repeatFailedError(error: MemDbError): MemDbError {
   return new MemDbError(code, message, { outcome: 'unknown', retryable, node, isLasting, cause });
 }
 
-/** The error of a repeated write whose attempts have all turned out to have had no effect. */
+/** The error of a write whose attempts have all turned out to have had no effect, or that was never sent. */
 export function notAppliedError({ code, message, node, retryable, isLasting, cause }: MemDbError): MemDbError {
   const text = `${withoutOutcome(message)}. ${NO_EFFECT_MESSAGE}`;
   return new MemDbError(code, text, { outcome: 'not-applied', retryable, node, isLasting, cause });
@@ -159,9 +165,9 @@ export function malformedReplyError(address: Address, cause: ProtocolError): Mem
 }
 
 /** The error for one operation that was in flight on a lost connection. */
-export function lostRequestError(operation: Operation, lost: MemDbError): MemDbError {
-  const outcome = outcomeOfSent(operation);
-  return new MemDbError(lost.code, `${lost.message} ${describeOutcome(operation, outcome)}`, {
+export function lostRequestError(call: Call, lost: MemDbError): MemDbError {
+  const outcome = outcomeOfSent(call);
+  return new MemDbError(lost.code, `${lost.message} ${describeOutcome(call, outcome)}`, {
     outcome,
     node: lost.node,
     cause: lost.cause,
@@ -185,19 +191,20 @@ export function clusterResetError(): MemDbError {
   return new MemDbError('connection-lost', message, { outcome: 'not-applied', retryable: false });
 }
 
-export function silentNodeError(address: Address, outcome: Outcome = 'not-applied'): MemDbError {
+export function silentNodeError(call: Call, address: Address): MemDbError {
   return new MemDbError('timeout', `The node at ${formatSeed(address)} has gone silent.`, {
-    outcome,
+    outcome: call.isSent ? outcomeOfSent(call) : 'not-applied',
     node: formatSeed(address),
   });
 }
 
-export function abortedError(operation: Operation, isSent: boolean): MemDbError {
-  const outcome = isSent ? outcomeOfSent(operation) : 'not-applied';
+export function abortedError(call: Call): MemDbError {
+  const { isSent } = call;
+  const outcome = isSent ? outcomeOfSent(call) : 'not-applied';
   const when = isSent ? 'after it was sent' : 'before it was sent';
-  return new MemDbError('aborted', `The operation was aborted ${when}. ${describeOutcome(operation, outcome)}`, {
+  return new MemDbError('aborted', `The operation was aborted ${when}. ${describeOutcome(call, outcome)}`, {
     outcome,
-    cause: operation.signal?.reason,
+    cause: call.context.signal?.reason,
   });
 }
 

@@ -18,6 +18,7 @@ export class KeyScratch {
   readonly #encoder = new TextEncoder();
   /** Length of the current key in bytes. */
   length = 0;
+  #key: Key | undefined = undefined;
 
   constructor() {
     const memory = new ArrayBuffer(SCRATCH_BYTES);
@@ -25,8 +26,10 @@ export class KeyScratch {
     this.view = new DataView(memory);
   }
 
-  /** Encodes `key` into the shared buffer and returns its length. For an oversized key, only the length is usable. */
+  /** Encodes `key`, whose bytes nobody may change, and returns its length. For an oversized key, only the length is usable. */
   load(key: Key): number {
+    if (key === this.#key) return this.length;
+    this.#key = key;
     if (key.length > STORED_KEY_BYTES_MAX) this.length = key.length;
     else if (typeof key === 'string') {
       this.length =
@@ -51,13 +54,8 @@ export class KeyScratch {
     return length;
   }
 
-  /** The hash of the current key, which selects its partition. */
-  hash(seed: number): number {
-    return keyHash(this.bytes, this.view, 0, this.length, seed);
-  }
-
-  /** The hash of a key or counter, whose name becomes the current key. */
-  hashOf({ namespace, key }: { readonly namespace: number; readonly key: Key }, seed: number): number {
+  /** The hash of a key or counter, which selects its partition. Its name becomes the current key. */
+  hashOf(key: Key, seed: number, namespace: number = Namespace.key): number {
     const length = Math.min(this.load(key), STORED_KEY_BYTES_MAX);
     return (namespace === Namespace.counter ? counterHash : keyHash)(this.bytes, this.view, 0, length, seed);
   }

@@ -59,3 +59,13 @@ export function byteTextOf(name: string | Uint8Array, bytes: Uint8Array): string
 export function bytesOf(text: string | Uint8Array): Uint8Array {
   return typeof text === 'string' ? Buffer.from(text, 'utf8') : text;
 }
+
+/** The `byteText` of a name, by which maps know it. Hot path. */
+export function nameTextOf(name: string | Uint8Array): string {
+  return typeof name === 'string' && Buffer.byteLength(name) === name.length ? name : byteText(bytesOf(name));
+}
+
+/** A name as a message quotes it. */
+export function quotedName(name: string | Uint8Array): string {
+  return JSON.stringify(typeof name === 'string' ? name : textOf(name));
+}

@@ -38,32 +38,40 @@ export function isTraced(): boolean {
 }
 
 /**
- * Runs a call of the program: publishes it if anybody subscribes, and names it in its error, which `begin` may also throw.
- * `resultOf` spares a call that converts its reply a further promise. Hot path.
+ * Runs a call of the program: publishes it if anybody subscribes, and names it in the error that `begin` throws. Its one request names
+ * any later error, by its `CallContext`. Hot path.
  */
-export function runCall<Reply, Result = Reply>(
+export function beginCall<Result>(
   call: string,
   key: Key | undefined,
   store: Store | undefined,
-  begin: () => Promise<Reply>,
-  resultOf?: (reply: Reply) => Result,
+  begin: () => Promise<Result>,
 ): Promise<Result> {
   if (isTraced()) {
-    const run = () => runCall(call, key, store, begin, resultOf);
+    const run = () => beginCall(call, key, store, begin);
     const [database, space] = typeof store === 'number' ? [store, undefined] : [undefined, store];
-    return CHANNEL.tracePromise(() => withBeginning(true, run), {
-      call,
-      key,
-      database,
-      space,
-    }) as unknown as Promise<Result>;
+    const traced = { call, key, database, space };
+    return CHANNEL.tracePromise(() => withBeginning(true, run), traced) as unknown as Promise<Result>;
   }
-  const fail = (error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, call, key) : error);
   try {
-    return begin().then(resultOf, fail);
+    return begin();
   } catch (error) {
-    return fail(error);
+    return failCall(error, call, key);
   }
+}
+
+/** Like `beginCall`, but names every error, which costs a second promise. */
+export function runCall<Result>(
+  call: string,
+  key: Key | undefined,
+  store: Store | undefined,
+  begin: () => Promise<Result>,
+): Promise<Result> {
+  return beginCall(call, key, store, () => begin().then(undefined, (error) => failCall(error, call, key)));
+}
+
+export function failCall(error: unknown, call: string, key: Key | undefined): Promise<never> {
+  return Promise.reject(error instanceof MemDbError ? withCall(error, call, key) : error);
 }
 
 /** Runs a function of the program within a call, so that its own calls are traced. */

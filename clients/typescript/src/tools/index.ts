@@ -1,12 +1,10 @@
 /** What the command line and the manager show of a cluster and its keys. The reports are JSON documents. */
 
-export { HOLDS_NO_CALLS } from '../calls/key-watch.js';
 export { sendCommands } from '../calls/send-commands.js';
-export { ATTEMPT, type AttemptOption } from '../calls/serial-operation.js';
-export { INSPECTS } from '../calls/settings.js';
 export { resultsOf } from '../databases/many-keys.js';
 export { checkDeletedParts } from '../databases/ranges/deleted-parts.js';
 export { cursorOfWholeNames } from '../databases/ranges/range-cursor.js';
+export type { RelayedAttempt } from '../request/call-context.js';
 export { type ClientActivity, type ClusterActivity, clusterActivity, type HotKey } from './activity.js';
 export type { MissingNode } from './ask-nodes.js';
 export { askForErasure, beginCompaction, finishCompaction, type NodeErasure } from './compaction.js';

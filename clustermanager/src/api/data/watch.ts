@@ -1,6 +1,5 @@
 import { z } from '@hono/zod-openapi';
 import { type CollectionEvent, jsonOfEvent, type WatchEvent } from '@memdb/client';
-import { HOLDS_NO_CALLS } from '@memdb/client/tools';
 import { bearerToken } from '../../auth/tokens.js';
 import { principalOf } from '../../data/admission.js';
 import type { DataContext } from '../../data/data-context.js';
@@ -83,7 +82,7 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
     from: request.req.header('Last-Event-ID') || from,
     counters: counters === 'true',
     collections: collections === 'true',
-    [HOLDS_NO_CALLS]: true,
+    holdCalls: false,
   };
   const watch = (await getDataKeys(context, callerOf(request, asked))).watch(options);
   if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });

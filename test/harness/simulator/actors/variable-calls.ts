@@ -1,4 +1,4 @@
-import { type Client, type Database, type ManyResult, MemDbError } from '@memdb/client';
+import { type Client, type Database, type Keyspace, type ManyResult, MemDbError, type Space } from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import type { SimRandom } from '../world/sim-random.js';
 
@@ -51,14 +51,16 @@ export const STRING_CALLS = [
 ] as const;
 /** Those that an atomic database lacks. */
 export const REPLICA_CALLS = ['quorumGet', 'serial set', 'serial delete', 'change'] as const;
-type StringCall = 'typed set' | (typeof STRING_CALLS)[number] | (typeof REPLICA_CALLS)[number];
+/** Those that mostly fail, and return what they have found. */
+export const FAILING_CALLS = ['compareAndSet', 'refused change'] as const;
+type StringCall = 'typed set' | 'drop' | (typeof STRING_CALLS | typeof REPLICA_CALLS | typeof FAILING_CALLS)[number];
 type Text = string | undefined;
 
 const ASYNC_SCHEMA = {
   '~standard': { validate: async (value: unknown) => ({ value }) },
 } as const;
 
-export function stringVariable(db: Client | Database, key: string, calls: readonly StringCall[]): Variable<Text> {
+export function stringVariable(db: Client | Keyspace, key: string, calls: readonly StringCall[]): Variable<Text> {
   const serial = { consistency: 'serial' } as const;
   const call = (random: SimRandom, next: string, likely: Text): Step<Text> => {
     const name = random.pick(calls);
@@ -71,13 +73,13 @@ export function stringVariable(db: Client | Database, key: string, calls: readon
       case 'quorumGet':
         return read(
           name,
-          db.quorumGet(key).then(({ value }) => value),
+          (db as Database).quorumGet(key).then(({ value }) => value),
           (value) => value,
         );
       case 'contains':
         return read(name, db.contains(key), (value) => value !== undefined);
       case 'set':
-        return put(db.set(key, next), next);
+        return random.chance(0.2) ? put(db.set(key, 'wanted'), 'wanted') : put(db.set(key, next), next);
       case 'typed set':
         return put(db.json(ASYNC_SCHEMA).set(key, next), JSON.stringify(next));
       case 'serial set':
@@ -100,6 +102,21 @@ export function stringVariable(db: Client | Database, key: string, calls: readon
         return put(db.delete(key, serial), undefined);
       case 'cas':
         return write(name, db.cas(key, likely, next), (value) => (value === likely ? [true, next] : [false, value]));
+      case 'compareAndSet': {
+        // A later call may write this value.
+        const expected = random.pick([likely, 'wanted', 'wanted']);
+        const result = db.compareAndSet(key, { expected, next }).then((one) => one.applied || one.actual);
+        return write(name, result, (value) => (value === expected ? [true, next] : [value, value]));
+      }
+      case 'refused change': {
+        const result = db.change(key, { if: 'absent', then: { set: next } }).then(({ before }) => before);
+        return write(name, result, (value) => [value, value ?? next]);
+      }
+      case 'drop':
+        return put(
+          (db as Space).drop().then(() => {}),
+          undefined,
+        );
       case 'change':
         return write(
           name,
@@ -111,7 +128,7 @@ export function stringVariable(db: Client | Database, key: string, calls: readon
   return { name: key, initial: undefined, call };
 }
 
-export function listVariable(db: Client | Database, key: string): Variable<readonly string[]> {
+export function listVariable(db: Client | Keyspace, key: string): Variable<readonly string[]> {
   const list = db.list(key);
   const call = (random: SimRandom, next: string): Step<readonly string[]> => {
     const name = random.pick(['push', 'push', 'shift', 'size'] as const);
@@ -122,14 +139,23 @@ export function listVariable(db: Client | Database, key: string): Variable<reado
   return { name: key, initial: [], call };
 }
 
-/** Adds have no order among themselves, so their results are not compared. */
-export function counterVariable(db: Client, name: string): Variable<bigint> {
+/** In format 9 adds have no order among themselves, so their results are not compared. */
+export function counterVariable(db: Client, name: string, areAddsOrdered: boolean): Variable<bigint> {
   const counter = db.counter(name, { consistency: 'serial' });
   const call = (random: SimRandom): Step<bigint> => {
-    const kind = random.pick(['add', 'add', 'add', 'get', 'get', 'delete'] as const);
+    const kind = random.pick(['add', 'add', areAddsOrdered ? 'tryAdd' : 'add', 'get', 'get', 'delete'] as const);
     if (kind === 'get') return read(kind, counter.get(), (sum) => sum);
-    const result = kind === 'add' ? counter.add(1n).then(() => {}) : counter.delete();
-    return write(kind, result, (sum) => [undefined, kind === 'add' ? sum + 1n : 0n]);
+    if (kind === 'delete') return write(kind, counter.delete(), () => [undefined, 0n]);
+    if (kind === 'add') {
+      const result = counter.add(1n).then((sum) => areAddsOrdered && sum);
+      return write(kind, result, (sum) => [areAddsOrdered && sum + 1n, sum + 1n]);
+    }
+    const [amount, max] = [random.pick([1n, 20n]), 20n];
+    const result = counter.tryAdd(amount, { max }).then(({ added, remaining }) => `${added} ${remaining}`);
+    return write(kind, result, (sum) => {
+      const after = sum + amount <= max ? sum + amount : sum;
+      return [`${after !== sum} ${after < max ? max - after : 0n}`, after];
+    });
   };
   return { name, initial: 0n, call };
 }

@@ -1,7 +1,9 @@
 import { type Client, MemDbError } from '@memdb/client';
+import { capabilitiesOf } from '@memdb/protocol';
 import { libraryClient } from '../actors/connections.js';
 import {
   counterVariable,
+  FAILING_CALLS,
   listVariable,
   REPLICA_CALLS,
   STRING_CALLS,
@@ -14,7 +16,7 @@ import { SimCluster } from '../world/sim-cluster.js';
 import { ClientRun, resultOrError } from './client-run.js';
 import { LOSSES, loseNode } from './node-losses.js';
 
-const [INCIDENTS, CALLS] = [10, 120];
+const [INCIDENTS, CALLS] = [10, 160];
 /** More writes than a key keeps ids of. */
 const BURST = 1100;
 /** These delay calls for much less than 2 s, and lose no node. */
@@ -57,14 +59,18 @@ class Run extends ClientRun {
   readonly #db: Client;
   readonly #neighbour: Client;
   readonly #hasDefaultLimits: boolean;
+  readonly #format: number;
 
   constructor(seed: number) {
     super(seed, 'order');
     const { random, world } = this;
     this.#hasDefaultLimits = random.chance(0.4);
     const inflightMax = this.#hasDefaultLimits ? 4096 : random.pick([4, 16, 4096]);
+    const nodes = random.pick([3, 3, 5]);
+    this.#format = random.pick([9, 10, 10, 10]);
     this.#cluster = new SimCluster(world, {
-      nodes: random.pick([3, 3, 5]),
+      nodes,
+      formats: new Map(Array.from({ length: nodes }, (_, at) => [`n${at + 1}`, this.#format])),
       hasOneOrder: true,
       inflightMax,
       awaits: true,
@@ -141,16 +147,23 @@ class Run extends ClientRun {
 
   #variables(count: number): Variable[] {
     const [db, atomic] = [this.#db, this.#db.database(16)];
+    const { keepsFailures } = capabilitiesOf(this.#format);
     const plain = STRING_CALLS.filter((call) => call !== 'cas');
+    const failing = keepsFailures ? FAILING_CALLS : [];
+    const space = db.space(`space-${count}`);
     return [
       stringVariable(db, `plain-${count}`, [...plain, 'quorumGet']),
       stringVariable(db, `written-${count}`, ['set', 'set', 'set', 'setMany', 'delete', 'get']),
-      stringVariable(db, `mixed-${count}`, [...STRING_CALLS, ...REPLICA_CALLS, 'typed set']),
-      stringVariable(db, `serial-${count}`, ['cas', 'serial set', 'serial delete', 'change', 'get']),
-      stringVariable(atomic, `atomic-${count}`, [...STRING_CALLS, 'typed set']),
-      counterVariable(db, `counter-${count}`),
+      stringVariable(db, `mixed-${count}`, [...STRING_CALLS, ...REPLICA_CALLS, ...failing, 'typed set']),
+      stringVariable(db, `serial-${count}`, ['cas', 'serial set', 'serial delete', 'change', 'get', ...failing]),
+      stringVariable(db, `compared-${count}`, ['set', 'cas', 'serial delete', ...failing, ...failing]),
+      stringVariable(atomic, `atomic-${count}`, [...STRING_CALLS, ...failing, 'typed set']),
+      stringVariable(space, `in-space-${count}`, [...STRING_CALLS, ...failing, 'typed set']),
+      stringVariable(db.space(`dropped-${count}`), `dropped-${count}`, [...STRING_CALLS, 'typed set', 'drop']),
+      counterVariable(db, `counter-${count}`, keepsFailures),
       listVariable(db, `list-${count}`),
       listVariable(atomic, `atomic-list-${count}`),
+      listVariable(space, `space-list-${count}`),
     ] as Variable[];
   }
 
@@ -210,7 +223,7 @@ class Run extends ClientRun {
     };
   }
 
-  /** After a write whose outcome is unknown, the variable may hold anything. */
+  /** After a write whose outcome is unknown, the variable may hold anything. Only in the atomic database is the program not alone. */
   async #check({ name, initial }: Variable, steps: readonly Step<unknown>[]): Promise<void> {
     const results = await this.settle(Promise.all(steps.map(({ result }) => result)));
     let state = initial;
@@ -218,6 +231,8 @@ class Run extends ClientRun {
       const result = results[at];
       this.note(`${name}: ${step.name}: ${result}`);
       if (result instanceof MemDbError) {
+        if (result.code === 'operation-forgotten' && this.#hasDefaultLimits && !name.startsWith('atomic'))
+          this.fail(`call ${at} on ${name}, ${step.name}, has taken its own client for a rival: ${result}`);
         if (step.isWrite && result.outcome === 'unknown') return;
         continue;
       }

@@ -1,4 +1,5 @@
 import { byteText, MemDbError, withoutOutcome } from '@memdb/protocol';
+import { ownValue } from '../../calls/arguments.js';
 import { checkOptions } from '../../calls/call-options.js';
 import type { WriteOptions } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
@@ -21,17 +22,35 @@ interface Listings extends Pick<KeyCalls, 'keysBytes'> {
 
 const KEYS_PER_STEP = 1000;
 
+/** The options of a deletion, checked and copied. */
+interface Deletion {
+  readonly ofListing: RangeOptions;
+  readonly ofWrites: WriteOptions;
+  readonly checkKey: ((key: string) => void) | undefined;
+}
+
+/** Throws MemDbError. */
+export function checkedDeletion(options: DeleteRangeOptions | undefined): Deletion {
+  if (typeof options === 'string') throw badArgument('deleteRange takes its bounds as options, such as { prefix }.');
+  checkOptions('deleteRange', options);
+  const { prefix, start, end, ...ofWrites } = options ?? {};
+  const { consistency: _, ...given } = options ?? {};
+  const checkKey = checkDeletedParts(boundsOf(given));
+  const ofListing = {
+    ...given,
+    prefix: prefix && ownValue(prefix),
+    start: start && ownValue(start),
+    end: end && ownValue(end),
+  };
+  return { ofListing, ofWrites, checkKey };
+}
+
 /** Lists the keys of a range and deletes them, one step after the other. Returns their number. */
 export async function deleteRange(
   database: Listings,
   deleteKeys: DeleteKeys,
-  options: DeleteRangeOptions | undefined,
+  { ofListing, ofWrites, checkKey }: Deletion,
 ): Promise<number> {
-  if (typeof options === 'string') throw badArgument('deleteRange takes its bounds as options, such as { prefix }.');
-  checkOptions('deleteRange', options);
-  const { prefix, start, end, ...ofWrites } = options ?? {};
-  const { consistency: _, ...ofListing } = options ?? {};
-  const checkKey = checkDeletedParts(boundsOf(ofListing));
   if (checkKey !== undefined)
     for await (const keys of stepsOf(database, ofListing)) for (const key of keys) checkKey(byteText(key));
   let count = 0;

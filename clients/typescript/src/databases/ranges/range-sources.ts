@@ -10,7 +10,8 @@ import {
 } from '@memdb/protocol';
 import type { Calls } from '../../calls/calls.js';
 import { checkedReply } from '../../collections/replies.js';
-import { nodeRequest } from '../../request/prepared-request.js';
+import type { Reservation } from '../../dispatch/reservation.js';
+import { nodeRequest } from '../../request/request.js';
 import { isBytes } from '../../request/text.js';
 import type { QueryNames } from '../names-page.js';
 import type { RootKey } from '../root-key.js';
@@ -22,19 +23,23 @@ export function partitionedRanges(database: number, calls: Calls): RangeSource {
     store: database,
     keyPrefix: calls.prefix.text,
     open: (options) => {
-      const send = calls.createSeriesSender(options);
+      const [send, context] = [calls.createSeriesSender(), calls.context('a listing', options)];
       return (request) =>
-        send(nodeRequest(undefined, Opcode.range, encodeRangeRequest({ ...request, database }), decodeRangePage));
+        send(
+          nodeRequest(undefined, Opcode.range, encodeRangeRequest({ ...request, database }), decodeRangePage),
+          context,
+        );
     },
   };
 }
 
-export function atomicRanges(root: RootKey): RangeSource {
+/** With `parent`, its pages are steps of that running call. */
+export function atomicRanges(root: RootKey, parent?: Reservation): RangeSource {
   return {
-    store: root.home.store,
+    store: root.store,
     keyPrefix: '',
     open: (options) => {
-      const query = root.createSeries(options);
+      const query = root.createSeries(root.calls.context('a listing', options).with({ parent }));
       return (request) => queryRange(query, request);
     },
   };

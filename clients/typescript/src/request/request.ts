@@ -1,4 +1,5 @@
 import {
+  type AnsweredRange,
   decodeScanReply,
   decodeSerialAnswer,
   encodeScanRequest,
@@ -6,6 +7,7 @@ import {
   MemDbError,
   Namespace,
   Opcode,
+  type OperationId,
   type OutgoingBuffer,
   PARTITIONS_MAX,
   PROBE_BYTE,
@@ -16,7 +18,14 @@ import {
   type SerialState,
   STORED_KEY_BYTES_MAX,
 } from '@memdb/protocol';
-import type { QueuedCall } from './queued-call.js';
+import type { Key } from '../options.js';
+import type { Kind } from '../order/place.js';
+
+/** The replicas of a key or counter. The first `skip` of them were already tried. */
+export interface Owners extends SerialName {
+  readonly kind: 'owners';
+  readonly skip?: number;
+}
 
 /** Which nodes can answer a request. */
 export type Target =
@@ -25,47 +34,50 @@ export type Target =
   | { readonly kind: 'node'; readonly node: number }
   /** The request goes to a replica of the given partition. */
   | { readonly kind: 'partition'; readonly partition: number }
-  /** The request goes to a replica of the given key or counter, skipping the first `skip`, which were already tried. */
-  | { readonly kind: 'owners'; readonly name: SerialName; readonly skip: number };
+  /** The request goes to a replica of its call's `key`. */
+  | { readonly kind: 'key' }
+  | Owners;
 
-/** Reads the body `bytes[start, end)` of a reply. Throws ProtocolError. */
-export type ReadBody<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result;
-
-/** The bytes of a request, or a function that appends the same ones each time it is sent, and never throws. */
-export type RequestBody = Uint8Array | ((out: OutgoingBuffer) => void);
-
-/** A serial call, of which a request is one attempt. The call keeps its place from attempt to attempt, and ends it. */
-export interface SerialCaller {
-  place: QueuedCall | undefined;
-  /** The sequence of its id. */
-  readonly sequence: number;
-  /** Whether it is a plain write, which has an id only because its key is serial. */
-  readonly isPlain: boolean;
-  /** Is told whenever the request is found unanswered, which is within a quarter of its time limit from each sending. */
-  onUnanswered(): void;
-  /** Is told that the client avoids the node of an attempt, which stays open. */
-  onNodeLeft(): void;
+/** Nobody may change the bytes of `key`. */
+export function ownersOf(key: Uint8Array, namespace: number = Namespace.key): Owners {
+  return { kind: 'owners', namespace, key };
 }
 
-/** A request whose body is encoded in advance. Ordinary reads and writes of keys take a faster path instead. */
-export interface PreparedRequest<Result = unknown> {
+/** Reads the body `bytes[start, end)` of a reply. Throws ProtocolError. A result that is an error fails the call. */
+export type ReadBody<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result | MemDbError;
+
+/** The fields of a serial write that differ between its attempts. */
+export interface AttemptId {
+  readonly id: OperationId;
+  /** Whether another attempt may have been applied, or may yet be. */
+  readonly isRepeated: boolean;
+  readonly answered: AnsweredRange | undefined;
+}
+
+/** What a call asks of a node. Nobody may change the bytes that it refers to, since each attempt encodes it anew. */
+export interface Request<Result = unknown> {
   readonly opcode: Opcode;
-  readonly body: RequestBody;
+  /** Its bytes, or a method that appends them. Undefined for those of `key-requests.ts`. */
+  readonly body: Uint8Array | ((out: OutgoingBuffer, id: AttemptId | undefined) => void) | undefined;
   readonly target: Target;
-  /** True if the request changes something. Such a request is resent only after a `not-applied` answer. */
+  readonly read: ReadBody<Result>;
+  /** True if it changes something. Without an id, it is sent again only after the outcome `not-applied`. */
   readonly hasEffect?: boolean;
-  /** True if the request has an operation id, so that `db.resolve` can report whether it was applied. */
+  /** True if it gets an operation id, so that it takes effect once however often it is sent. */
   readonly hasId?: boolean;
-  /** True for one attempt of a serial write whose id a gateway has chosen. */
-  readonly isAttempt?: boolean;
+  /**
+   * Commands of a space or an atomic database whose first reply says whether they took effect (`hasTakenEffect`). The database may
+   * count them as applied although their condition failed, since testing it removes expired keys.
+   */
+  readonly isConditional?: boolean;
+  /** How it stands among the calls on its key. Default: as a serial write if it has an id, and otherwise as a read. */
+  readonly kind?: Kind | undefined;
+  /** The keys inside the space or the atomic database at its target, for each of which it keeps its order. */
+  readonly innerKeys?: readonly Key[] | undefined;
   /** True for a long poll, whose late reply does not mark the node as unresponsive. It uses none of the send window. */
   readonly isLongPoll?: boolean;
   /** The number of cluster resets when the request was made. If set, the request fails unsent after a further reset. */
   readonly era?: number | undefined;
-  readonly caller?: SerialCaller;
-  /** True if it is never sent. Its result is a place among the calls on its key, which holds the later ones back until it is ended. */
-  readonly isReservation?: boolean;
-  readonly read: ReadBody<Result>;
 }
 
 /** Builds a request to one node, or to any node if `node` is undefined. */
@@ -74,7 +86,7 @@ export function nodeRequest<Result>(
   opcode: Opcode,
   body: Uint8Array,
   read: ReadBody<Result>,
-): PreparedRequest<Result> {
+): Request<Result> {
   return { opcode, body, target: node === undefined ? { kind: 'any' } : { kind: 'node', node }, read };
 }
 
@@ -82,7 +94,7 @@ export function nodeRequest<Result>(
  * Requests one page of keys or counters. It goes to a replica of `place.partition`, so that one of the reads is local.
  * Throws MemDbError for a cursor that is out of range, since a node would close the connection on it.
  */
-export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest<ScanReply> {
+export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): Request<ScanReply> {
   const { partition, position, after } = place;
   if (
     !isIndexBelow(partition, PARTITIONS_MAX) ||
@@ -100,7 +112,7 @@ function isIndexBelow(number: number, end: number): boolean {
 }
 
 /** Builds a read-only request for one node's Paxos acceptor state of a key. */
-export function acceptorStateRequest(node: number, key: Uint8Array): PreparedRequest<SerialState> {
+export function acceptorStateRequest(node: number, key: Uint8Array): Request<SerialState> {
   return nodeRequest(node, Opcode.serialRead, encodeSerialRead({ namespace: Namespace.key, key }), readAcceptorState);
 }
 
@@ -113,7 +125,7 @@ function readAcceptorState(bytes: Uint8Array, view: DataView, start: number, end
 /** A no-op decoder, for replies that are only an acknowledgement. */
 export function readNothing(): void {}
 
-export const PING: PreparedRequest = {
+export const PING: Request = {
   opcode: Opcode.ping,
   body: new Uint8Array(0),
   target: { kind: 'any' },
@@ -121,4 +133,4 @@ export const PING: PreparedRequest = {
 };
 
 /** A ping that a node refuses while it cannot serve. */
-export const PROBE: PreparedRequest = { ...PING, body: Uint8Array.of(PROBE_BYTE) };
+export const PROBE: Request = { ...PING, body: Uint8Array.of(PROBE_BYTE) };

@@ -1,0 +1,249 @@
+import type { MemDbError } from '@memdb/protocol';
+import type { Turn } from '../connection/turn.js';
+import type { Key, Settings } from '../options.js';
+import { CallOrder } from '../order/call-order.js';
+import { Domain, Kind, type OrderedCall } from '../order/place.js';
+import { type Call, State } from '../request/call.js';
+import type { CallContext } from '../request/call-context.js';
+import { notAppliedError, queueFullError } from '../request/failures.js';
+import type { KeyScratch } from '../request/key-scratch.js';
+import type { Owners } from '../request/request.js';
+import { bytesOf } from '../request/text.js';
+import { withCall } from '../request/tracing.js';
+import type { CallTimers } from './call-timers.js';
+import { Reservation } from './reservation.js';
+import type { Statistics } from './statistics.js';
+
+export interface OpenCallsContext {
+  readonly settings: Settings;
+  readonly scratch: KeyScratch;
+  readonly statistics: Statistics;
+}
+
+/** The bookkeeping of unfinished calls: their places, states and timers, and what to release when they end. It sends nothing. */
+export class OpenCalls {
+  readonly order: CallOrder = new CallOrder();
+  readonly timers: CallTimers;
+  /** The calls that wait until a node is connected. */
+  readonly parked: Set<Call> = new Set();
+  /** What the dispatcher runs between two steps: all code outside it that may call it in turn. */
+  readonly tasks: (() => void)[] = [];
+  /** The number of unfinished calls, without internal ones. */
+  count = 0;
+  /** The number of attempts in the queues of connections. */
+  onLinks = 0;
+  /** The seed of the hashes of queues. It becomes the cluster's whenever there are none, and one hash then also routes a call. */
+  seed = 0;
+  readonly #context: OpenCallsContext;
+  readonly #turn: Turn;
+  #waiting = 0;
+  #reservations = 0;
+  #whenIdle: (() => void) | undefined = undefined;
+
+  constructor(context: OpenCallsContext, turn: Turn, timers: CallTimers) {
+    this.#context = context;
+    this.#turn = turn;
+    this.timers = timers;
+  }
+
+  /** The number of calls that wait for a connection, for capacity on one, or for earlier calls. */
+  get queued(): number {
+    return this.parked.size + this.onLinks + this.#waiting;
+  }
+
+  get isQueueFull(): boolean {
+    return this.parked.size + this.onLinks >= this.#context.settings.maxQueued;
+  }
+
+  get isIdle(): boolean {
+    return this.count + this.#reservations === 0;
+  }
+
+  /** Starts a call's time limit, and gives it its places. Hot path. */
+  begin(call: Call, nowMs: number = this.#turn.readClock()): void {
+    const { request, context, kind } = call;
+    const { target, innerKeys } = request;
+    call.deadlineAt = nowMs + context.timeoutMs;
+    this.timers.add(call);
+    if (call.isInternal) return;
+    this.count++;
+    this.#context.statistics.operations++;
+    if (target.kind === 'any' || target.kind === 'node') return;
+    if (target.kind !== 'partition') call.hash = this.hashOf(call, this.seed);
+    if (!context.isOrdered) return;
+    if (innerKeys !== undefined) {
+      this.enterKeys(call, Domain.key, call.hash, innerKeys, kind, context);
+      const inRoot = kind === Kind.serial ? Kind.limited : kind === Kind.alone ? kind : Kind.member;
+      this.order.enter(call, Domain.root, call.hash, inRoot, context.parent);
+      if (kind === Kind.commuting) this.order.enter(call, Domain.commits, call.hash, Kind.limited);
+    } else if (target.kind !== 'partition') this.order.enter(call, Domain.key, call.hash, kind, context.parent);
+    this.waitForWatches(call, context);
+  }
+
+  /** Of a call on one key or counter. */
+  hashOf({ request: { target }, key }: Call, seed: number): number {
+    const { scratch } = this.#context;
+    return target.kind === 'owners' ? scratch.hashOf(target.key, seed, target.namespace) : scratch.hashOf(key, seed);
+  }
+
+  /** The hash of the queue of a stored key or, given the hash of its `root`, of a key inside a space or an atomic database. */
+  queueHashOf(key: Key, root = 0, namespace?: number): number {
+    return this.#context.scratch.hashOf(key, this.seed, namespace) ^ root;
+  }
+
+  enterKeys(
+    call: OrderedCall,
+    domain: Domain,
+    root: number,
+    keys: readonly Key[],
+    kind: Kind,
+    { parent }: CallContext,
+  ): void {
+    for (const key of keys) this.order.enter(call, domain, this.queueHashOf(key, root), kind, parent);
+  }
+
+  /** Reserves the places that a write to `target` would have, or with `innerKeys` one to those keys inside it. */
+  reserveKeys(reservation: Reservation, context: CallContext, target: Owners, innerKeys?: readonly Key[]): void {
+    const hash = this.queueHashOf(target.key, 0, target.namespace);
+    const domain = innerKeys === undefined ? Domain.key : Domain.root;
+    this.order.enter(reservation, domain, hash, reservation.kind, context.parent);
+    if (innerKeys !== undefined) this.enterKeys(reservation, Domain.key, hash, innerKeys, Kind.alone, context);
+    this.waitForWatches(reservation, context);
+  }
+
+  /** The step of a call that began before a watch does not wait for it. Hot path. */
+  waitForWatches(call: OrderedCall, { parent }: CallContext): void {
+    const queue = this.order.find(Domain.watches, 0);
+    if (queue?.barriers?.[0] !== undefined && (parent === undefined || parent.placeIn(queue) !== undefined))
+      this.order.enter(call, Domain.watches, 0, Kind.member, parent);
+  }
+
+  onReserved(): void {
+    this.#reservations++;
+  }
+
+  onReleased(reservation: Reservation): void {
+    this.order.end(reservation, false);
+    this.#reservations--;
+    this.#checkIdle();
+  }
+
+  /** Hot path. */
+  moveTo(call: Call, state: State): void {
+    if (call.state === State.parked) this.parked.delete(call);
+    else if (call.state === State.waiting || call.state === State.held) this.#waiting--;
+    call.state = state;
+    call.isWaiting = state === State.waiting || state === State.held;
+    if (call.isWaiting) this.#waiting++;
+    else if (state === State.parked) this.parked.add(call);
+  }
+
+  /** Lets a call wait for earlier ones. It could be in flight or queued as well, so both limits count for it. */
+  wait(call: Call): void {
+    const { maxQueued, maxInFlight } = this.#context.settings;
+    const isNew = call.state === State.due && call.failures === 0;
+    if (isNew && this.#waiting >= maxQueued + maxInFlight) this.fail(call, queueFullError(maxQueued));
+    else this.moveTo(call, State.waiting);
+  }
+
+  /** Takes a call off its connection, and has the dispatcher look at it again: in its next step, or after `delayMs`. */
+  sendAgain(call: Call, delayMs = 0): void {
+    this.leaveAttempt(call, false);
+    this.order.comeBack(call);
+    this.moveTo(call, delayMs === 0 ? State.due : State.backingOff);
+    if (delayMs === 0) this.order.schedule(call);
+    else this.timers.set(call, this.#turn.nowMs() + delayMs);
+  }
+
+  /** Has a call go on without its current attempt. With `listens`, it still gets the reply to that. Hot path. */
+  leaveAttempt(call: Call, listens: boolean): void {
+    const { attempt } = call;
+    call.attempt = undefined;
+    if (attempt === undefined || --attempt.owners !== 0) return;
+    if (attempt.isSent) attempt.link.leave(attempt, listens);
+    else if (attempt.link.queue.remove(attempt)) this.onLinks--;
+  }
+
+  /**
+   * Lets the next plain write to its key be sent in the stead of this one, which then takes effect just before that. So a burst on one
+   * key takes one request. Returns false if there is none, or if that one could fail for reasons of its own.
+   */
+  cover(write: Call): boolean {
+    const next = write.later?.kind === Kind.plain ? (write.later.call as Call) : undefined;
+    if (next === undefined || write.isInDoubt || write.isStranded || next.deadlineAt < write.deadlineAt) return false;
+    const { level, signal } = next.context;
+    if (level !== write.context.level || (signal !== undefined && signal !== write.context.signal)) return false;
+    if (write.key !== next.key && Buffer.compare(bytesOf(write.key), bytesOf(next.key)) !== 0) return false;
+    const covered = write.covered ?? [];
+    covered.push(write);
+    next.covered = next.covered === undefined ? covered : covered.concat(next.covered);
+    write.covered = undefined;
+    this.moveTo(write, State.covered);
+    this.order.end(write, false);
+    return true;
+  }
+
+  /** Hot path. */
+  succeed(call: Call, value: unknown): void {
+    call.retries.onEnded(call, undefined);
+    if (!call.isInternal) this.#context.statistics.succeeded++;
+    this.#end(call, undefined);
+    if (call.isInternal) this.tasks.push(() => call.resolve(value as never, call));
+    else if (value instanceof Error) reject(call, value as MemDbError);
+    else call.resolve(value as never, call);
+  }
+
+  fail(call: Call, given: MemDbError): void {
+    const error = call.retries.onEnded(call, given) as MemDbError;
+    const { parent } = call.context;
+    if (!call.isInternal) this.#context.statistics[error.outcome === 'unknown' ? 'unknown' : 'notApplied']++;
+    if (parent instanceof Reservation && parent.keepsFailedSteps && !parent.isReleased)
+      this.order.keepPlaces(call, parent);
+    this.#end(call, error);
+    if (call.isInternal) this.tasks.push(() => call.reject(error, call));
+    else reject(call, error);
+  }
+
+  #end(call: Call, error: MemDbError | undefined): void {
+    if (call.state === State.ended) throw new Error('invariant: a call ends twice');
+    this.leaveAttempt(call, false);
+    this.moveTo(call, State.ended);
+    if (call.covered !== undefined) for (const write of call.covered) this.#endCovered(write, call, error);
+    this.order.end(call, call.hasEffect && error?.outcome !== 'not-applied');
+    this.timers.remove(call);
+    call.stopListening?.();
+    if (call.isInternal) return;
+    this.count--;
+    this.#checkIdle();
+  }
+
+  /** A write may succeed where a longer one was refused, and a deletion where a `set` was. It then takes its place again. */
+  #endCovered(write: Call, sent: Call, error: MemDbError | undefined): void {
+    if (write.state === State.ended) return;
+    const isRefusal = error?.outcome === 'not-applied' && (!error.retryable || error.isLasting === true);
+    const differs = write.request.opcode !== sent.request.opcode || write.value.length < sent.value.length;
+    if (error === undefined) this.succeed(write, undefined);
+    else if (isRefusal && differs && !sent.isPassed && sent.queue !== undefined) {
+      this.order.comeBack(sent);
+      this.order.enterBefore(write, sent);
+      this.sendAgain(write);
+    } else this.fail(write, error.outcome === 'unknown' ? notAppliedError(error) : error);
+  }
+
+  /** Has `callback` run once no call and no reservation is left. */
+  whenIdle(callback: () => void): void {
+    this.#whenIdle = callback;
+    this.#checkIdle();
+  }
+
+  #checkIdle(): void {
+    if (this.#whenIdle === undefined || !this.isIdle) return;
+    this.tasks.push(this.#whenIdle);
+    this.#whenIdle = undefined;
+  }
+}
+
+function reject(call: Call, error: MemDbError): void {
+  const { name, key } = call.context;
+  call.reject(name === undefined ? error : withCall(error, name, key), call);
+}
