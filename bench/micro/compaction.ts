@@ -165,6 +165,8 @@ class Meters implements Telemetry {
   log(): void {}
   gauge(): void {}
 
+  gauges(): void {}
+
   counter(name: string): Counter {
     const counter = this.#counters.get(name) ?? { value: 0 };
     this.#counters.set(name, counter);

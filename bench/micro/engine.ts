@@ -23,6 +23,7 @@ const KEY_HASH = 1;
 const NO_TELEMETRY: Telemetry = {
   log: () => {},
   gauge: () => {},
+  gauges: () => {},
   counter: () => ({ value: 0 }),
   histogram: () => ({ observe: () => {} }),
 };

@@ -28,6 +28,7 @@ const SILENT: Telemetry = {
   log: () => {},
   counter: () => ({ value: 0 }),
   gauge: () => {},
+  gauges: () => {},
   histogram: () => ({ observe: () => {} }),
 };
 

@@ -146,6 +146,21 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "application {{ $labels.application }} uses {{ $value | humanizePercentage }} of its limit: delete data, or raise the limit with memdb app set" }
+      - alert: MemDbQueueStuck
+        expr: max by (job, cluster, application, queue) (memdb_jobs_oldest_due_seconds) > 600
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "a job of the queue {{ $labels.queue }} has been due for {{ $value | humanizeDuration }}: its workers are down, or too few" }
+      - alert: MemDbJobsFailed
+        expr: sum by (job, cluster, application, queue) (memdb_jobs{state="failed"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "the queue {{ $labels.queue }} has {{ $value }} failed jobs: see memdb jobs failed, and retry or delete them" }
+      - alert: MemDbJobsNearTooLate
+        expr: max by (job, cluster, application, queue) (memdb_jobs_oldest_stopped_seconds) > 3 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "a failed or held job of the queue {{ $labels.queue }} is {{ $value | humanizeDuration }} old, and after seven days its once fails: retry, resume or delete it" }
       - alert: MemDbRangeIndexFilling
         expr: memdb_range_index_state > 0
         for: 1m

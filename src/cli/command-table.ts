@@ -25,6 +25,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['counter', async () => (await import('./commands/counter.js')).registerCounterCommand],
   ['keys', async () => (await import('./commands/keys.js')).registerKeysCommand],
   ['space', async () => (await import('./commands/space.js')).registerSpaceCommand],
+  ['jobs', async () => (await import('./commands/jobs.js')).registerJobs],
   ['redis', async () => (await import('./commands/redis.js')).registerRedis],
   ['watch', async () => (await import('./commands/watch.js')).registerWatch],
   ['lock', async () => (await import('./commands/lock.js')).registerLock],

@@ -23,7 +23,7 @@ export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> =
     contains: 'say whether a key exists',
     keys: 'list keys',
     watch: 'print each change of keys',
-    space: 'list, size or drop spaces',
+    space: 'list, query or drop spaces',
     counter: 'read or change a counter',
     lock: 'run a command under a lock',
     redis: 'run a Redis command',
@@ -62,6 +62,7 @@ export const TASKS: Readonly<Record<string, Readonly<Record<string, string>>>> =
     change: 'steer a reconfiguration',
   },
   'Deal with a failure': {
+    jobs: 'show, retry or resume jobs',
     disconnect: 'close a connection',
     kill: 'end the process of a node',
     remove: 'forget dead nodes',

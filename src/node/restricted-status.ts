@@ -1,3 +1,4 @@
+import { textBytes } from '@memdb/protocol';
 import type { Rights } from '../model/rights.js';
 import type { NodeStatus } from './status.js';
 
@@ -35,6 +36,9 @@ export function restrictedStatus(status: NodeStatus, rights: Rights): object {
   const mayCount = keyspace?.databases.some((_, database) => rights.allowsAll('read', database));
   return {
     ...Object.fromEntries(OPEN_FIELDS.map((name) => [name, status[name]])),
+    heldJobs: Object.fromEntries(
+      Object.entries(status.heldJobs ?? {}).filter(([queue]) => rights.allowsKey('read', textBytes(queue))),
+    ),
     onceSteps: rights.missingAll('read', undefined, 'a backup') === undefined ? status.onceSteps : undefined,
     storage: storage && { accountedBytes: storage.accountedBytes },
     databases: databases.filter(isAllowed),

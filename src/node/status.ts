@@ -62,6 +62,8 @@ export interface NodeStatus extends Readonly<Record<string, unknown>> {
   readonly keyspace: KeyCounts | undefined;
   readonly evictions: Readonly<Record<number, number>> | undefined;
   readonly storage: { readonly accountedBytes: number } | undefined;
+  /** By queue. */
+  readonly heldJobs: Readonly<Record<string, number>> | undefined;
 }
 
 /** The answer to the `status` operation, sent as JSON. */
@@ -106,6 +108,7 @@ export function nodeStatus(node: NodeState): NodeStatus {
     purgeBlock: node.checks?.purges.block,
     hungSyncSeconds: hungSyncSecondsOf(node),
     lastBackupAtMs: store && lastBackupAtMs(store),
+    heldJobs: replication?.queueReports.held,
     onceSteps: replication?.onceSteps.mark,
     lastLsn: store?.lastLsn ?? 0,
     durableLsn: store?.durableLsn ?? 0,

@@ -57,7 +57,20 @@ const COMMAND_LINES: Readonly<Record<string, readonly (string | readonly [string
   'quorum-get': [['quorum-get k', /of shop/]],
   counter: ['counter get count'],
   keys: [['keys', /shop-key/], 'keys --long', 'keys --sorted', 'keys --database 0'],
-  space: [['space list', /tenant/], 'space size tenant'],
+  space: [
+    ['space list', /tenant/],
+    'space size tenant',
+    ['space indexes shop-space', /shop-field/],
+    'space query shop-space --prefix k --by shop-field',
+  ],
+  jobs: [
+    ['jobs', /shop-queue/],
+    ['jobs failed', /of shop/],
+    'jobs held',
+    'jobs retry --all',
+    'jobs resume',
+    'jobs delete --failed --yes',
+  ],
   redis: ['redis info', 'redis keys *', 'redis dbsize'],
   explain: ['explain k'],
   conflicts: ['conflicts'],
@@ -105,6 +118,7 @@ async function fill(db: Client, name: string): Promise<void> {
   await space.run('memdb.define', `["k",0,"${name}-field"]`);
   for (const _ of [1, 2]) await space.enqueue(`of ${name}`);
   await space.failNext(`of ${name}`);
+  await space.run('memdb.load', space.queue, 'held', 'i'.repeat(16), '', 0, 2e12, 2e12, `of ${name}`, '');
   await (await db.lock(`${name}-lock`)).release();
   await db.relayMessage({ channel: textBytes(`${name}-news`), payload: textBytes(`of ${name}`), isSharded: false });
 }

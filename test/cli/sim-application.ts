@@ -3,6 +3,7 @@ import { registerCompare } from '../../src/cli/commands/compare.js';
 import { registerDelete } from '../../src/cli/commands/delete.js';
 import { registerExport } from '../../src/cli/commands/export.js';
 import { registerImport } from '../../src/cli/commands/import.js';
+import { registerJobs } from '../../src/cli/commands/jobs.js';
 import { registerKeysCommand } from '../../src/cli/commands/keys.js';
 import { registerRedis } from '../../src/cli/commands/redis.js';
 import { registerCas, registerContains, registerGet, registerSet } from '../../src/cli/commands/single-key.js';
@@ -25,6 +26,7 @@ const commands = [
   registerDelete,
   registerExport,
   registerImport,
+  registerJobs,
   registerKeysCommand,
   registerRedis,
   registerCas,

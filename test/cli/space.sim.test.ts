@@ -1,4 +1,5 @@
 import { all, staged } from '../client/support/staged.js';
+import { RawSpace } from '../harness/support/raw-space.js';
 import { application } from './sim-application.js';
 
 staged('the commands for keys work in a space, and show it in the main store', {}, async (t, stage) => {
@@ -92,7 +93,15 @@ staged('memdb space lists, sizes, expires and drops spaces', {}, async (t, stage
   t.deepEqual(JSON.parse((await run('list --limit 1 --json')).text), { spaces: ['t:a'], count: 1, complete: false });
   t.like(await run('expire u --ttl 1h'), { code: 0 });
   const [size, expiresAt] = [await db.space('u').size(), (await db.space('u').expiresAt())?.toISOString()];
-  t.deepEqual(JSON.parse((await run('size u --json')).text), { space: 'u', found: true, ...size, expiresAt });
+  t.deepEqual(JSON.parse((await run('size u --json')).text), {
+    space: 'u',
+    found: true,
+    jobs: 0,
+    receipts: 0,
+    indexes: 0,
+    ...size,
+    expiresAt,
+  });
   t.like(await run('expire u --never'), { code: 0 });
   t.regex((await run('size u')).text, /^1 key, \d+ ?B\n$/);
   t.regex((await run('drop u')).text, /add --yes/);
@@ -100,4 +109,44 @@ staged('memdb space lists, sizes, expires and drops spaces', {}, async (t, stage
   for (const line of ['drop u --yes', 'size u', 'expire u --ttl 1s']) t.like(await run(line), { code: 3 });
   t.like(await run('drop t:plain --yes'), { code: 1 });
   t.deepEqual((await all(db.keys())).sort(), ['t:a', 't:b', 't:plain']);
+});
+
+staged('memdb space shows jobs, receipts and indexes, and queries an index', {}, async (t, stage) => {
+  const { db, memdb } = await application(stage, 'shop');
+  const run = async (line: string, io = {}): Promise<string> => {
+    const { code, text } = await memdb(`space ${line}`.split(' '), io);
+    return `${code} ${text}`;
+  };
+  const [space, mail] = ['acme', 'mail'].map((name) => new RawSpace(stage.db, `shop:${name}`, 'shop:q'));
+  const row = (at: number): string => JSON.stringify({ status: at % 2 ? 'open' : '7', at });
+  await db.space('acme').setMany(Array.from({ length: 2500 }, (_, at) => [`t:${at}`, row(at)] as const));
+  await space.build('["t:",0,"status","at"]');
+  await space.run('memdb.build', '["t:",1,"at"]');
+  await space.run('memdb.keep', 'r'.repeat(16), 2e12, 'yes');
+  for (const one of [space, mail]) await one.enqueueMany(2);
+  t.regex(await run('size acme'), /^0 2500 keys, 2 jobs, 1 receipt and 2 indexes, [\d.]+ ?KiB\n$/);
+  t.like(JSON.parse((await run('size mail --json')).slice(2)), { found: true, keys: 0, jobs: 2, indexes: 0 });
+  t.regex(
+    await run('indexes acme'),
+    /\ncomplete +2500 +\S+ +no +"t:" +"status,at"\n40% +1000 +\S+ +yes +"t:" +"at"\n$/,
+  );
+
+  const query = (words: string) => run(`query acme --prefix t: --by status,at ${words}`.trim());
+  t.is(await query('open --start 2 --end 6'), `0 t:3 ${row(3)}\nt:5 ${row(5)}\n`);
+  t.deepEqual([await query('"7" --count'), await query('7 --count')], ['0 1250\n', '0 0\n']);
+  t.is((await query('')).split('\n').length, 2501);
+  const { rows, cursor, complete } = JSON.parse((await query('open --reverse --limit 1 --json')).slice(2));
+  t.deepEqual([rows, complete], [[{ key: 't:2499', value: row(2499) }], false]);
+  t.regex(
+    await query(`open --reverse --limit 2 --cursor ${cursor}`),
+    /^0 t:2497 .*\nt:2495 .*\nmemdb: .* --cursor \S+\n$/,
+  );
+  t.regex(await query(`open --cursor ${cursor}`), /^[12] .*Invalid cursor/);
+  t.regex(await query('open 1 2'), /^[12] .*more values/);
+  t.regex(await run('query acme --prefix t: --by at 7'), /^1 .*not complete/);
+  t.regex(await run('query acme --prefix t: --by owner'), /^3 .*no index/);
+
+  const agreeing = { inputIsTerminal: true, readLine: async () => 'y' };
+  t.regex(await run('drop mail', agreeing), /^0 Drop the space "mail", with 0 keys, 2 jobs, .*dropped/);
+  t.regex(await run('indexes mail'), /^3 /);
 });

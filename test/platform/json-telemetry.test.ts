@@ -72,6 +72,15 @@ test('gauges are read at each scrape', async (t) => {
   t.is(seriesValue(await telemetry.metricsText(), 'memdb_connections'), 7);
 });
 
+test('the series of a gauge may come and go, and their labels are escaped', async (t) => {
+  const telemetry = new JsonTelemetry();
+  let queues = ['a"\n', 'b'];
+  telemetry.gauges('jobs', 'Of a queue.', ['queue'], () => queues.map((queue, at) => [{ queue }, at]));
+  t.regex(await telemetry.metricsText(), /^memdb_jobs{queue="a\\"\\n"} 0\nmemdb_jobs{queue="b"} 1$/m);
+  queues = [];
+  t.notRegex(await telemetry.metricsText(), /memdb_jobs/);
+});
+
 test('a gauge whose callback returns no value is left out of the scrape', async (t) => {
   const { telemetry } = capture();
   let lag: number | undefined = 3;

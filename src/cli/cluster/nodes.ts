@@ -34,6 +34,8 @@ export interface NodeReport {
   readonly failuresPerSecond?: Readonly<Record<string, number>> | undefined;
   readonly hungSyncSeconds?: number | undefined;
   readonly lastBackupAtMs?: number | undefined;
+  /** By queue, in the partitions that the node reports for. */
+  readonly heldJobs?: Readonly<Record<string, number>> | undefined;
   readonly listeningMs?: number | undefined;
   readonly wallMs?: number | undefined;
   readonly keys: number;
@@ -129,6 +131,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     failuresPerSecond: status.failuresPerSecond as Record<string, number> | undefined,
     hungSyncSeconds: status.hungSyncSeconds as number | undefined,
     lastBackupAtMs: status.lastBackupAtMs as number | undefined,
+    heldJobs: status.heldJobs as Record<string, number> | undefined,
     listeningMs: status.listeningMs as number | undefined,
     wallMs: status.wallMs as number | undefined,
     keys: numberOrZero(storage.keys),

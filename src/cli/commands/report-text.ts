@@ -21,6 +21,15 @@ export function numberText(value: number): string {
   return value.toFixed(value > 0 && value < 100 ? 1 : 0);
 }
 
+/** A time in its largest unit of which it has at least two. */
+export function ageText(seconds: number): string {
+  const [unit, length] = Object.entries({ d: 86_400, h: 3600, m: 60 }).find(([, one]) => seconds >= 2 * one) ?? [
+    's',
+    1,
+  ];
+  return `${Math.floor(seconds / length)}${unit}`;
+}
+
 export function missingText(missing: readonly MissingNode[]): string {
   return missing.map(({ node, reason }) => `memdb: node ${node} is left out: ${reason}\n`).join('');
 }

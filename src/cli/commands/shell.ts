@@ -20,7 +20,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   'quorum-get': [],
   counter: ['get', 'add', 'subtract'],
   keys: ['--prefix', '--limit', '--long'],
-  space: ['list', 'size', 'expire', 'drop'],
+  space: ['list', 'size', 'indexes', 'query', 'expire', 'drop'],
   redis: [],
   databases: [],
   nodes: [],

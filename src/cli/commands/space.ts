@@ -1,6 +1,8 @@
 import type { Client } from '@memdb/client';
+import { describeSpace, type SpaceFacts } from '@memdb/client/tools';
 import { type Command, Option } from 'commander';
 import { countWithNoun } from '../../migrate/omissions.js';
+import { contentsText } from '../../migrate/space-extras.js';
 import { quoteText } from '../../model/control-characters.js';
 import { ExitCode } from '../../terminal/cli-error.js';
 import { formatBytesCompact } from '../../terminal/text-table.js';
@@ -10,6 +12,7 @@ import { type CliContext, confirm } from '../context/cli-context.js';
 import { addMainStoreOptions, parseSpace } from './database-option.js';
 import { limitOption } from './report-text.js';
 import { parseTtl } from './single-key.js';
+import { addQueryOptions, indexesText, printQuery, type QueryOptions } from './space-indexes.js';
 
 interface ListOptions extends DataOptions {
   readonly prefix?: string;
@@ -21,12 +24,14 @@ interface ExpireOptions extends DataOptions {
   readonly never?: true;
 }
 
-/** `memdb space list|size|expire|drop`. The commands for keys reach those of a space with `--space`. */
+/** `memdb space list|size|indexes|query|expire|drop`. The commands for keys reach those of a space with `--space`. */
 export function registerSpaceCommand(program: Command, context: CliContext): void {
   const { report } = context;
   const space = program
     .command('space')
-    .description('list spaces, or size, expire or drop one; get, set, delete and keys reach its keys with --space');
+    .description(
+      'list spaces, or size, query, expire or drop one; get, set, delete and keys reach its keys with --space',
+    );
   const subcommand = (name: string, description: string): Command =>
     addDataOptions(addMainStoreOptions(space.command(name).description(description), 'spaces'));
   const onOne = (name: string, description: string): Command =>
@@ -42,20 +47,33 @@ export function registerSpaceCommand(program: Command, context: CliContext): voi
     .addOption(limitOption('stop after so many'))
     .action((options: ListOptions) => withClient(context, options, (client) => list(client, options, context)));
 
-  onOne('size', 'print the keys, bytes and expiry of a space').action((name: string, options: DataOptions) =>
+  const withSpace = (name: string, options: DataOptions, work: (facts: SpaceFacts, client: Client) => unknown) =>
     withClient(context, options, async (client) => {
-      const handle = client.space(name);
-      const [{ keys, bytes }, expiresAt] = await Promise.all([
-        handle.size(callOptions(options)),
-        handle.expiresAt(callOptions(options)),
-      ]);
-      if (keys === 0 && expiresAt === undefined) return reportAbsent(name);
-      const expiry = expiresAt === undefined ? '' : `, expires ${expiresAt.toISOString()}`;
-      report.result(
-        { space: name, found: true, keys, bytes, expiresAt: expiresAt?.toISOString() ?? null },
-        `${sizeText(keys, bytes)}${expiry}\n`,
-      );
-    }),
+      const facts = await describeSpace(client, Buffer.from(name), callOptions(options));
+      await (facts === undefined ? reportAbsent(name) : work(facts, client));
+    });
+
+  onOne('size', 'print the keys, jobs, receipts, indexes, bytes and expiry of a space').action(
+    (name: string, options: DataOptions) =>
+      withSpace(name, options, (facts) => {
+        const expiry = facts.expiresAt === null ? '' : `, expires ${facts.expiresAt}`;
+        report.result(
+          { space: name, found: true, ...facts, indexes: facts.indexes.length },
+          `${sizeText(facts)}${expiry}\n`,
+        );
+      }),
+  );
+
+  onOne('indexes', 'print the indexes of a space, with their size and how far they are built').action(
+    (name: string, options: DataOptions) =>
+      withSpace(name, options, ({ indexes }) =>
+        report.result({ space: name, found: true, indexes }, indexesText(indexes)),
+      ),
+  );
+
+  addQueryOptions(onOne('query', 'print the key and the value of each row that an index of a space finds')).action(
+    (name: string, values: string[], options: QueryOptions) =>
+      withSpace(name, options, ({ indexes }, client) => printQuery(client, name, indexes, values, options, context)),
   );
 
   const expire: Command = onOne('expire', 'set when a whole space ends')
@@ -73,27 +91,21 @@ export function registerSpaceCommand(program: Command, context: CliContext): voi
       });
     });
 
-  onOne('drop', 'delete a space with all its keys in one step, after a confirmation')
+  onOne('drop', 'delete a space with all its keys and jobs in one step, after a confirmation')
     .option('--yes', 'do not ask')
     .action((name: string, options: DataOptions & { readonly yes?: true }) =>
-      withClient(context, options, async (client) => {
-        const [handle, call] = [client.space(name), callOptions(options)];
-        const { keys, bytes } = await handle.size(call);
-        if (keys === 0 && (await handle.expiresAt(call)) === undefined) return reportAbsent(name);
-        await confirm(
-          `Drop the space ${quoteText(name)}, with ${sizeText(keys, bytes)}?`,
-          options.yes === true,
-          context,
-        );
+      withSpace(name, options, async (facts, client) => {
+        await confirm(`Drop the space ${quoteText(name)}, with ${sizeText(facts)}?`, options.yes === true, context);
         context.mayWrite = true;
-        if (!(await handle.drop(call))) return reportAbsent(name);
+        if (!(await client.space(name).drop(callOptions(options)))) return reportAbsent(name);
         report.result({ space: name, found: true, dropped: true }, 'dropped\n');
       }),
     );
 }
 
-function sizeText(keys: number, bytes: number): string {
-  return `${countWithNoun(keys, 'key')}, ${formatBytesCompact(bytes)}`;
+function sizeText({ keys, bytes, jobs, receipts, indexes }: SpaceFacts): string {
+  const extras = contentsText({ jobs, receipts, indexes: indexes.length });
+  return [countWithNoun(keys, 'key'), extras, formatBytesCompact(bytes)].filter(Boolean).join(', ');
 }
 
 async function list(client: Client, options: ListOptions, { report, io }: CliContext): Promise<void> {

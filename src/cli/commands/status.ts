@@ -89,6 +89,9 @@ function statusOf(
   const databases = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
   const owners = withApplications(topology, reports).applications?.all;
   const backupMs = Math.max(0, ...[...reports.values()].map((report) => report?.lastBackupAtMs ?? 0));
+  const heldJobs = [...reports.values()]
+    .flatMap((report) => Object.values(report?.heldJobs ?? {}))
+    .reduce((sum, count) => sum + count, 0);
   return {
     health: health.level === 'ok' && unresolved.length > 0 ? 'unknown' : HEALTH_LABELS[health.level],
     problems: [
@@ -97,7 +100,8 @@ function statusOf(
       ...(unresolved.length === 0 ? [] : [unresolvedText(unresolved)]),
       ...away.flatMap((node) => failedHandshakeText(node, errors.get(node)) ?? []),
     ],
-    warnings: health.warnings,
+    warnings: [...health.warnings, ...(heldJobs === 0 ? [] : [heldJobsText(heldJobs)])],
+    heldJobs,
     advice: absenceAdvice(
       topology,
       reports,
@@ -135,6 +139,10 @@ function statusOf(
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
     settings: Object.fromEntries(settings.map(({ name, value }) => [name, value])),
   };
+}
+
+function heldJobsText(count: number): string {
+  return `${count === 1 ? '1 job is' : `${count} jobs are`} held since a restore or an import: see memdb jobs, and then memdb jobs resume`;
 }
 
 function unresolvedText(nodes: Nodes): string {

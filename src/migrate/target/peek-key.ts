@@ -1,13 +1,11 @@
 import { MemDbError } from '@memdb/client';
-import { SpaceCommand } from '@memdb/protocol';
+import { describeSpace } from '@memdb/client/tools';
 import type { KeyEntry } from '../entry.js';
 import { type KeyAddress, placeOf } from '../key-address.js';
-import { listOf } from '../replies.js';
-import { KeyCommands, orThrow } from './key-commands.js';
+import { withRetries } from './attempt.js';
 import { readInOrder } from './read-in-order.js';
 import { readString } from './read-key.js';
 import type { ReadOptions } from './read-options.js';
-import { hasExtras } from './space-formats.js';
 
 /** Tells the spaces of a main store from its other keys, without reading their contents. */
 
@@ -33,18 +31,11 @@ export async function peekKey(
   const plain = await readString(client, key, timeoutMs);
   if (plain !== 'collection') return plain;
   try {
-    const commands = [[SpaceCommand.size], ...(hasExtras({ client }) ? [[SpaceCommand.indexes]] : [])];
-    const [size, indexes] = orThrow(await new KeyCommands(client, timeoutMs, 'space').query(key, commands));
-    const [keys, , expiresAtMs, jobs = 0, receipts = 0] = listOf(size).map(Number);
-    if (keys + expiresAtMs + jobs + receipts === 0) return undefined;
-    return {
-      kind: 'size',
-      keys,
-      jobs,
-      receipts,
-      indexes: listOf(indexes).length,
-      expiresAtMs: expiresAtMs || undefined,
-    };
+    const facts = await withRetries(() => describeSpace(client, key, { timeoutMs }));
+    if (facts === undefined) return undefined;
+    const { keys, jobs, receipts, indexes, expiresAt } = facts;
+    const expiresAtMs = expiresAt === null ? undefined : Date.parse(expiresAt);
+    return { kind: 'size', keys, jobs, receipts, indexes: indexes.length, expiresAtMs };
   } catch (error) {
     if (error instanceof MemDbError && error.code === 'wrong-type') return OTHER;
     throw error;

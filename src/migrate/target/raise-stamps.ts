@@ -1,12 +1,12 @@
 import type { Client } from '@memdb/client';
 import { MemDbError } from '@memdb/client';
+import { STAGING_PREFIX } from '@memdb/client/tools';
 import { counterJumpMaxOf } from '../../cluster/reconfiguration/promotion.js';
 import { CLIENT_COUNTER_JUMP_MAX } from '../../model/lamport-clock.js';
 import type { Origin } from '../origin.js';
 import { withRetries } from './attempt.js';
 import type { ReadOptions } from './read-options.js';
 import { readTopology } from './room.js';
-import { STAGING_PREFIX } from './staged-collection.js';
 
 /** What the old cluster may have given out since its backup: four months of 100,000 stamps a second. */
 const RUNNING_MARGIN: number = 2 ** 40;

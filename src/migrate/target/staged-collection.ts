@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { MemDbError } from '@memdb/client';
+import { STAGING_PREFIX } from '@memdb/client/tools';
 import { EXPIRES_AT_MS_MAX, type RespValue, SpaceCommand, TYPE_DESCRIPTORS } from '@memdb/protocol';
 import { Adoption, type RootReply } from '../../redis/commands/keys/roots.js';
 import { UNCHANGED } from '../../redis/proposer/sent-commands.js';
@@ -22,8 +23,6 @@ import {
 } from './write-commands.js';
 import type { WriteOptions } from './write-options.js';
 
-/** The names of staging keys begin so. */
-export const STAGING_PREFIX = 'memdb-staging:';
 /** A staging key expires at most this long after its last write, so that an interrupted run leaves nothing behind. */
 const STAGING_TTL_MS: number = 10 * 60_000;
 const TTL_SPREAD_MS = 60_000;

@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
 import type { MetricsReading } from '../../ports/host-process.js';
-import type { Counter, Histogram, LogFields } from '../../ports/telemetry.js';
+import type { Counter, GaugeSeries, Histogram, LogFields } from '../../ports/telemetry.js';
 
 /** A counter: a plain field that its user adds to. */
 export class CounterCell implements Counter {
@@ -84,6 +84,16 @@ export class MetricRegistry {
   gauge(name: string, help: string, read: () => number | undefined, labels: LogFields = {}): void {
     const { cells } = this.#getOrCreateFamily('gauge', name, help, labels);
     cells.set(labelsKey(labels), { labels: toLabels(labels), cell: read });
+  }
+
+  /** Registering the same name again replaces `read`. */
+  gauges(name: string, help: string, labelNames: readonly string[], read: () => readonly GaugeSeries[]): void {
+    this.#families.set(name, {
+      ...{ kind: 'gauge', name, help, labelNames },
+      get cells() {
+        return new Map(read().map(([labels, value]) => [labelsKey(labels), { labels, cell: () => value }]));
+      },
+    });
   }
 
   /** Registers a histogram, or returns the existing one with this name and these labels. */

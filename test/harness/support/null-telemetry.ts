@@ -13,6 +13,8 @@ export class NullTelemetry implements Telemetry {
 
   gauge(): void {}
 
+  gauges(): void {}
+
   histogram(): Histogram {
     return { observe: () => {} };
   }

@@ -249,6 +249,37 @@ tests:
           - exp_labels: { severity: warning, job: memdb, cluster: c, backup: never }
             exp_annotations: { summary: "no backup of this cluster has ever been completed. If it was restored, its schedule needs a new target" }
 
+  - name: one queue has lost its workers, one has failed jobs at two nodes, and one has had a held job for three days
+    interval: 1m
+    input_series:
+      - { series: 'memdb_jobs_oldest_due_seconds{job="memdb",instance="a1",application="shop",queue="mails"}', values: "0+60x20" }
+      - { series: 'memdb_jobs_oldest_due_seconds{job="memdb",instance="a2",application="shop",queue="mails"}', values: "0x20" }
+      - { series: 'memdb_jobs_oldest_due_seconds{job="memdb",instance="a1",application="shop",queue="hooks"}', values: "400x20" }
+      - { series: 'memdb_jobs_oldest_due_seconds{job="memdb",instance="a2",application="shop",queue="hooks"}', values: "400x20" }
+      - { series: 'memdb_jobs{job="memdb",instance="a1",application="shop",queue="hooks",state="failed"}', values: "1x10 0x10" }
+      - { series: 'memdb_jobs{job="memdb",instance="a2",application="shop",queue="hooks",state="failed"}', values: "2x10 0x10" }
+      - { series: 'memdb_jobs{job="memdb",instance="a1",application="shop",queue="mails",state="waiting"}', values: "50x20" }
+      - { series: 'memdb_jobs_oldest_stopped_seconds{job="memdb",instance="a1",application="shop",queue="pay"}', values: "258900+60x20" }
+    alert_rule_test:
+      - { alertname: MemDbQueueStuck, eval_time: 10m, exp_alerts: [] }
+      - alertname: MemDbQueueStuck
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, application: shop, queue: mails }
+            exp_annotations: { summary: "a job of the queue mails has been due for 15m 0s: its workers are down, or too few" }
+      - alertname: MemDbJobsFailed
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, application: shop, queue: hooks }
+            exp_annotations: { summary: "the queue hooks has 3 failed jobs: see memdb jobs failed, and retry or delete them" }
+      - { alertname: MemDbJobsFailed, eval_time: 15m, exp_alerts: [] }
+      - { alertname: MemDbJobsNearTooLate, eval_time: 8m, exp_alerts: [] }
+      - alertname: MemDbJobsNearTooLate
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: memdb, application: shop, queue: pay }
+            exp_annotations: { summary: "a failed or held job of the queue pay is 3d 0h 10m 0s old, and after seven days its once fails: retry, resume or delete it" }
+
   - name: a node and a manager each outlive one unexpected error
     interval: 1m
     input_series:

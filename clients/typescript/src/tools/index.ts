@@ -12,6 +12,14 @@ export { type ClusterConnections, clusterConnections, type OpenConnection } from
 export { CommandError, isAtomic, type KeyHolder, type KeyPlace, runOnKey, storedKeyOf } from './database-commands.js';
 export { type EditedElement, type ElementEdit, type ElementPage, editElement, readElements } from './elements.js';
 export { inParallel } from './in-parallel.js';
+export {
+  ClusterJobs,
+  type JobsOptions,
+  type QueueFacts,
+  STAGING_PREFIX,
+  type StoppedJob,
+  type StoppedState,
+} from './jobs.js';
 export { describeKeys, type KeyFacts } from './key-facts.js';
 export {
   decodeScanCursor,
@@ -26,4 +34,13 @@ export {
 export { breakLock, type ClusterLocks, clusterLocks } from './locks.js';
 export { type ShownKey, shownKeyOf } from './shown-key.js';
 export { type ClusterSlowRequests, clusterSlowRequests, type SlowRequest } from './slow-requests.js';
+export {
+  countIndexRows,
+  describeSpace,
+  type IndexFacts,
+  type IndexPage,
+  type IndexQuery,
+  readIndexPage,
+  type SpaceFacts,
+} from './space-contents.js';
 export { type ClusterUsage, clusterUsage, joinUsage, type UsageOptions } from './usage.js';

@@ -1,5 +1,12 @@
 import type { Clock } from '../../../../src/ports/clock.js';
-import type { Counter, Histogram, LogFields, LogLevel, Telemetry } from '../../../../src/ports/telemetry.js';
+import type {
+  Counter,
+  GaugeSeries,
+  Histogram,
+  LogFields,
+  LogLevel,
+  Telemetry,
+} from '../../../../src/ports/telemetry.js';
 
 /** Log lines kept, the oldest are dropped. */
 const LINES_MAX = 2000;
@@ -22,6 +29,8 @@ export interface MetricDescription {
 export class RecordingTelemetry implements Telemetry {
   readonly lines: RecordedLine[] = [];
   readonly descriptions: Map<string, MetricDescription> = new Map();
+  /** Reads the gauges whose series come and go. */
+  readonly series: Map<string, () => readonly GaugeSeries[]> = new Map();
   /** Called for every line, for instance to print it. */
   onLine: ((line: RecordedLine) => void) | undefined;
   readonly #clock: Clock;
@@ -48,6 +57,11 @@ export class RecordingTelemetry implements Telemetry {
   gauge(name: string, help: string, read: () => number | undefined, labels?: LogFields): void {
     this.#describe('gauge', name, help, labels);
     this.#gauges.set(keyOf(name, labels), read);
+  }
+
+  gauges(name: string, help: string, labelNames: readonly string[], read: () => readonly GaugeSeries[]): void {
+    this.descriptions.set(name, { name, kind: 'gauge', help, labelNames });
+    this.series.set(name, read);
   }
 
   histogram(name: string, help: string, labels?: LogFields): Histogram {
