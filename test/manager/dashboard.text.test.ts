@@ -29,8 +29,9 @@ test('the name that the dashboard shows for a key with parts finds that key, and
       t.true(spellingsOf(bytesOf(showName(name))).some((prefix) => name.startsWith(prefix)));
     }),
   );
-  t.deepEqual(spellingsOf('user:42*'), ['user:42', 'user#:#b42', 'user#:42', 'user:#b42']);
-  for (const plain of ['user:42', '#b42', 'a%20b', 'no#:%zz']) t.is(showName(plain), plain);
+  t.deepEqual(spellingsOf('user:42*'), ['user:42', 'user#:#b42', 'user#:42', 'user:#b42', 'user;3A42']);
+  t.deepEqual([showName(keyOf(42)), nameOfTyped('› 42')], ['› 42', keyOf(42)]);
+  for (const plain of ['user:42', 'color:#e12345', '#tag', 'a%20b', 'no#:%zz']) t.is(showName(plain), plain);
   t.deepEqual(spellingsOf('bin\xff:1'), ['bin\xff:1']);
 });
 

@@ -7,11 +7,22 @@ const TIMEOUT_MS = 60_000;
 /** A failed request. Its message is meant for the user. Its status is 0 if no answer has come from the manager. */
 export class ApiFailure extends Error {
   readonly status: number;
+  readonly outcome: 'not-applied' | 'unknown';
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, outcome: ApiFailure['outcome']) {
     super(message);
     this.status = status;
+    this.outcome = outcome;
   }
+}
+
+/** For an answer which says that the request has changed nothing. */
+export function notApplied(message: string): ApiFailure {
+  return new ApiFailure(409, message, 'not-applied');
+}
+
+export function randomId(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join('-');
 }
 
 export function messageOf(error: unknown): string {
@@ -74,13 +85,11 @@ export async function send<Answer>(method: string, path: string, options: SendOp
   const headers: Record<string, string> = {};
   if (token !== undefined) headers.Authorization = `Bearer ${token}`;
   if (body !== undefined) headers['Content-Type'] = 'application/json';
-  if (method !== 'GET')
-    headers['Idempotency-Key'] = idempotencyKey ?? crypto.getRandomValues(new Uint32Array(4)).join('-');
-  const doubt = method === 'GET' || path.startsWith('/log') ? '' : ' It may have done this all the same.';
+  if (method !== 'GET') headers['Idempotency-Key'] = idempotencyKey ?? randomId();
   const init = { method, headers, keepalive, body: body === undefined ? null : JSON.stringify(body) };
   // The URL is relative, since a proxy may serve the page below a path of its own.
   const response = await fetch(`api/v1${path}`, { ...init, signal: AbortSignal.timeout(timeoutMs) }).catch(() => {
-    throw new ApiFailure(0, `The manager does not answer.${doubt}`);
+    throw new ApiFailure(0, 'The manager does not answer.', 'unknown');
   });
   const { ok, status } = response;
   if (status === 204) return undefined as Answer;
@@ -88,10 +97,10 @@ export async function send<Answer>(method: string, path: string, options: SendOp
   if (ok && answer !== undefined) return answer as Answer;
   if (typeof answer?.code !== 'string' || typeof answer.detail !== 'string') {
     const proxy = ok ? '' : ` A proxy in front of it reports the HTTP status ${status}.`;
-    throw new ApiFailure(0, `The manager does not answer.${doubt}${proxy}`);
+    throw new ApiFailure(0, `The manager does not answer.${proxy}`, 'unknown');
   }
   if (answer.code === 'not-authenticated') noteRefusedToken(token);
-  throw new ApiFailure(status, answer.detail);
+  throw new ApiFailure(status, answer.detail, answer.outcome);
 }
 
 export type QueryOptions = Readonly<Record<string, string | number | null | undefined>>;

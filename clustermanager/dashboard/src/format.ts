@@ -83,3 +83,7 @@ export function showText(text: string): string {
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   });
 }
+
+export function showSpaceContent({ elements = 0 }: { readonly elements?: number | undefined }): string {
+  return showNumberOf(elements, 'key');
+}

@@ -21,19 +21,21 @@ const SPELLINGS_MAX = 16;
 /** A name on one line, without its first `hidden` bytes. */
 export function showName(name: string, hidden = 0): string {
   const rest = name.slice(hidden);
-  const shown = showParts(rest, name.slice(0, hidden).endsWith(SEPARATOR)) ?? readableBytes(rest);
+  const shown =
+    (hidden === 0 ? showWhole(name) : showParts(rest, name.slice(0, hidden).endsWith(SEPARATOR))) ??
+    readableBytes(rest);
   return showText(shown).replaceAll('\n', '\\n').replaceAll('\t', '\\t');
 }
 
 /** A name as a search field takes it. */
 export function typedName(name: string): string {
-  const shown = showParts(name, false);
+  const shown = showWhole(name);
   return shown === undefined ? name : byteTextOf(shown);
 }
 
 /** The name that the user means by this text. Only a `›` makes it one with parts. */
 export function nameOfTyped(typed: string): string {
-  return typed.includes('›') ? (spellingsOfPrefix(byteTextOf(typed))[0] as string) : byteTextOf(typed);
+  return byteTextOf(typed.includes('›') ? (spellingsOfText(typed.trim())[0] as string) : typed.trim());
 }
 
 /**
@@ -41,23 +43,55 @@ export function nameOfTyped(typed: string): string {
  * `keyOf('user', '42')`. None of them begins with another. People who know Redis end a prefix with a star.
  */
 export function spellingsOf(search: string): string[] {
-  return spellingsOfPrefix(search.replace(/\*$/, ''));
+  const text = textOfBytes(search);
+  if (text === undefined) return [search.replace(/\*$/, '')];
+  const [meant, exact] = [text.trim(), text].map((one) => one.replace(/\*$/, '')) as [string, string];
+  const all = [...new Set([...spellingsOfText(meant).slice(0, SPELLINGS_MAX), exact])];
+  return all.filter((one) => !all.some((other) => other !== one && one.startsWith(other))).map(byteTextOf);
 }
 
-function spellingsOfPrefix(prefix: string): string[] {
-  const text = textOfBytes(prefix);
-  if (text === undefined) return [prefix];
+function spellingsOfText(text: string): string[] {
   const typed = [...text.matchAll(TYPED_PART)];
-  const parts = typed.slice(0, typed.findIndex(([, , separator]) => separator === '') + 1);
-  const arrow = parts.findIndex(([, , separator]) => separator !== ':');
+  const pieces = typed.slice(0, typed.findIndex(([, , separator]) => separator === '') + 1);
+  const hasArrows = pieces.some(([, , separator]) => separator?.includes('›'));
+  const arrow = pieces.findIndex(([, , separator]) => separator !== ':');
   // Plain text, such as the prefix of an application, may stand before the first part.
-  const withParts = parts.slice(0, arrow + 1).flatMap(({ index }, at) => {
-    if (text.includes('›') && at < arrow) return [];
-    const choices = parts.slice(at).map(([, part = ''], after, { length }) => textsOfPart(part, after === length - 1));
-    return combinations(choices).map((rest) => byteTextOf(text.slice(0, index) + rest));
+  const readings = pieces.slice(0, arrow + 1).flatMap(({ index }, at) => {
+    const own = pieces.slice(pieces[at]?.[1] === '' && at === arrow && hasArrows ? at + 1 : at);
+    return groupingsOf(own, hasArrows).map((parts) => {
+      // With arrows, the fewest parts come first, and without them the fewest colons inside of parts.
+      const rank = hasArrows ? parts.length - at / pieces.length : own.length - parts.length;
+      return { lead: text.slice(0, index), parts, rank };
+    });
   });
-  const all = [...new Set(text.includes('›') ? [...withParts, prefix] : [prefix, ...withParts])];
-  return all.filter((one) => !all.some((other) => other !== one && one.startsWith(other))).slice(0, SPELLINGS_MAX);
+  const withParts = readings
+    .sort((one, other) => one.rank - other.rank)
+    .flatMap(({ lead, parts }) =>
+      combinations(parts.map((part, at) => textsOfPart(part, at === parts.length - 1))).map((rest) => lead + rest),
+    );
+  return hasArrows ? [...withParts, text] : [text, ...withParts];
+}
+
+/** The ways to make parts of the pieces. An arrow ends a part, and a colon may end one or belong to it. */
+function groupingsOf(pieces: readonly RegExpExecArray[], prefersFewParts: boolean): string[][] {
+  let groupings: string[][] = [[]];
+  for (const [at, [, piece = '']] of pieces.entries()) {
+    const extend = (parts: string[]): string[][] => {
+      const [split, joined] = [
+        [...parts, piece],
+        [...parts.slice(0, -1), `${parts.at(-1)}:${piece}`],
+      ];
+      return pieces[at - 1]?.[2] !== ':' ? [split] : prefersFewParts ? [joined, split] : [split, joined];
+    };
+    groupings = groupings.flatMap(extend).slice(0, SPELLINGS_MAX);
+  }
+  return groupings;
+}
+
+/** An integer or a date that is a whole name has an arrow before it, which tells it from that text. */
+function showWhole(name: string): string | undefined {
+  const [part] = (/^#[^:]*$/.test(name) && decodeParts(name)) || [];
+  return part === undefined ? showParts(name, false) : `› ${showPart(part)}`;
 }
 
 /** Undefined for a name without parts. */

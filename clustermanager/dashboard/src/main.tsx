@@ -1,10 +1,12 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { type Login as LoginAnswer, SESSION_ENDED, storedLogin, storeLogin } from './api.js';
+import { dismissAll } from './attempts.js';
 import { ApplicationDashboard } from './components/application-dashboard.js';
 import { Dashboard } from './components/dashboard.js';
 import { Login } from './components/login.js';
 import { Logout } from './components/logout.js';
+import { Outcomes } from './components/outcome.js';
 import { keepFocus } from './keep-focus.js';
 import { Session } from './role.js';
 import { useTheme } from './theme.js';
@@ -22,6 +24,7 @@ function App() {
   const [ending, setEnding] = useState<{ readonly token: string } | 'refused'>();
   const change = (next: LoginAnswer | undefined, how?: typeof ending): void => {
     storeLogin(next);
+    dismissAll();
     setLogin(next);
     setEnding(how);
   };
@@ -49,6 +52,7 @@ function App() {
       ) : (
         <ApplicationDashboard {...props} name={login.application} />
       )}
+      <Outcomes />
     </Session.Provider>
   );
 }

@@ -22,6 +22,8 @@ interface Selection {
   readonly key?: string | undefined;
   /** As the user has typed it. */
   readonly prefix?: string | undefined;
+  /** In a space: the search to which the user returns. */
+  readonly outerPrefix?: string | undefined;
   readonly delimiter?: string | undefined;
 }
 
@@ -72,6 +74,7 @@ function parseSelection(options: URLSearchParams): Selection {
     space: nameOf('space') || undefined,
     key: nameOf('key'),
     prefix: nameOf('prefix'),
+    outerPrefix: nameOf('outerPrefix'),
     delimiter,
   };
 }
@@ -82,12 +85,13 @@ function nameOption(option: string, name: string | undefined): QueryOptions {
   return text === undefined ? { [`${option}Bytes`]: name } : { [option]: text };
 }
 
-function selectionOptions({ tab, database, space, key, prefix, delimiter }: Selection): QueryOptions {
+function selectionOptions({ tab, database, space, key, prefix, outerPrefix, delimiter }: Selection): QueryOptions {
   return {
     tab: tab === 'keys' ? undefined : tab,
     database,
     ...nameOption('space', space),
     ...nameOption('prefix', prefix || undefined),
+    ...nameOption('outerPrefix', outerPrefix || undefined),
     delimiter,
     ...nameOption('key', key),
   };
@@ -108,6 +112,15 @@ export function addressOf(route: Route): string {
     default:
       return `#/${route.view}`;
   }
+}
+
+export function intoSpace(route: DataRoute, space: string): DataRoute {
+  return { ...route, space, prefix: undefined, outerPrefix: route.prefix, key: undefined };
+}
+
+/** The main store as it was searched before, with the space selected. */
+export function outOfSpace(route: DataRoute): DataRoute {
+  return { ...route, space: undefined, prefix: route.outerPrefix, outerPrefix: undefined, key: route.space };
 }
 
 export function goTo(route: Route): void {

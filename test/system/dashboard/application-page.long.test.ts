@@ -48,10 +48,6 @@ test('the REST API and the page of an application show all that it has, by its o
   await page.unrouteAll();
   await page.goto(`${stage.api.url}/#/applications/queue`);
   await shows(scene, page, 'No keys here. The Redis store has 1 key.');
-  await page.evaluate("sessionStorage.setItem('memdb-role', 'viewer')");
-  await page.reload();
-  await page.getByText('Hottest keys').waitFor();
-  t.deepEqual(await page.locator('nav a').allTextContents(), ['Activity', 'Connections']);
 });
 
 async function stock({ db, redis }: Scene): Promise<void> {
@@ -211,18 +207,15 @@ async function editsElementAndWarnsOfLock(scene: Scene, page: Page): Promise<voi
   await press(page, 'Edit');
   await db.hash('cart').set(MARKUP, 'by another');
   await press(page, 'Store');
-  await shows(scene, page, 'the element has changed since it was shown');
+  await shows(scene, page, 'The element has changed since it was shown');
   t.is(await db.hash('cart').get(MARKUP), 'by another');
   await press(page, 'Cancel');
   await treeName(page, 'lock:').click();
   await type(page, 'Delete');
-  await page.getByRole('dialog').getByText('A held lock is among them').waitFor();
+  await page.getByRole('dialog').getByText('1 held lock stays').waitFor();
   await press(page, 'Cancel');
   await treeName(page, `lock:${MARKUP}`).click();
   await shows(scene, page, 'This key is a held lock');
-  await press(page, 'Delete the key');
-  await page.getByRole('dialog').getByText('This key is a held lock').waitFor();
-  await press(page, 'Cancel');
   await press(page, 'Close the key');
 }
 

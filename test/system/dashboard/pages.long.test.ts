@@ -1,87 +1,30 @@
-import { existsSync } from 'node:fs';
-import { type Client, keyOf } from '@memdb/client';
-import test, { type ExecutionContext } from 'ava';
-import type { Locator, Page } from 'playwright-core';
-import type { Document } from '../e2e/manager-api.js';
-import { ProgramTeardown } from '../e2e/teardown.js';
-import { CHROMIUM, DashboardStage, type Programs, treeName } from './stage.js';
-
-// All tests share one cluster and one page. The last one kills nodes.
-
-const SHOP = '#/applications/shop';
-const DESKTOP = { width: 1440, height: 900 };
-const teardown = new ProgramTeardown();
-const pageErrors: string[] = [];
-let stage: DashboardStage;
-let page: Page;
-/** A client outside of all applications. */
-let db: Client;
-let shop: Programs;
-
-test.before(async () => {
-  if (!existsSync(CHROMIUM)) return;
-  stage = await DashboardStage.start(teardown);
-  [db, shop] = await Promise.all([stage.dev.connect(), stage.createApplication('shop', '16MiB')]);
-  page = await stage.open('#/slow', { permissions: ['clipboard-read', 'clipboard-write'] });
-  page.on('pageerror', ({ message }) => pageErrors.push(message));
-});
-test.after.always(() => teardown.end());
-
-function inBrowser(title: string, steps: (t: ExecutionContext) => Promise<void>): void {
-  test.serial(title, async (t) => {
-    if (!existsSync(CHROMIUM)) {
-      t.log(`skipped: ${CHROMIUM} is not installed`);
-      t.pass();
-      return;
-    }
-    await page.unrouteAll({ behavior: 'ignoreErrors' });
-    await page.setViewportSize(DESKTOP);
-    await visit('#/slow');
-    await page.getByRole('heading', { name: 'Slow requests' }).waitFor();
-    await steps(t).catch(async (error: unknown) => {
-      t.log((await page.locator('main').innerText()).replace(/^Database \d+ .*\n/gm, ''));
-      throw error;
-    });
-    t.deepEqual(pageErrors.splice(0), []);
-  });
-}
-
-const visit = (fragment: string) => page.goto(`${stage.api.url}/${fragment}`);
-const button = (name: string, within: Locator | Page = page) => within.getByRole('button', { name, exact: true });
-const press = (name: string) => button(name).click();
-const dialog = () => page.getByRole('dialog');
-const shown = (text: string | RegExp, within: Locator | Page = page) => within.getByText(text).first().waitFor();
-const valueIs = (text: string) => page.getByRole('region', { name: 'Value' }).getByText(text).waitFor();
-const field = () => page.getByLabel('New value');
-const treeRow = (name: string) => treeName(page, name).locator('..');
-const treeNames = () => page.locator('.tree-name').allTextContents();
-const numbered = (prefix: string, count: number) =>
-  Array.from({ length: count }, (_, at) => [`${prefix}${10_000 + at}`, 'x'] as const);
-
-async function confirm(name: string): Promise<void> {
-  await button(name, dialog()).click();
-  await dialog().waitFor({ state: 'hidden' });
-}
-
-/** Searches, and gives the names that the tree then lists. */
-async function search(text: string, awaited: string): Promise<string[]> {
-  await page.getByLabel('Prefix').fill(text);
-  await page.keyboard.press('Enter');
-  await page.locator('.tree-item[aria-level="1"]').getByText(awaited, { exact: true }).waitFor();
-  await page.locator('.tree').getByText('Loading…').waitFor({ state: 'hidden' });
-  return treeNames();
-}
-
-/** The next request to that route is applied, but the page gets no answer. */
-function loseReply(route: string): Promise<unknown> {
-  let isLost = false;
-  return page.route(`**/${route}?*`, async (request) => {
-    if (isLost || request.request().method() !== 'POST') return request.fallback();
-    isLost = true;
-    await request.fetch();
-    await request.abort();
-  });
-}
+import { keyOf } from '@memdb/client';
+import {
+  button,
+  confirm,
+  db,
+  dialog,
+  field,
+  inBrowser,
+  isInView,
+  loseReply,
+  numbered,
+  page,
+  press,
+  SHOP,
+  search,
+  shop,
+  shown,
+  stage,
+  treeNames,
+  treeRow,
+  valueIs,
+  visit,
+} from './shared-page.js';
+import { treeName } from './stage.js';
+import { testActions } from './steps/actions.js';
+import { testOutage } from './steps/outage.js';
+import { testTypedInput } from './steps/typed-input.js';
 
 for (const [where, fragment, storeOf] of [
   ['outside applications', '#/keys?', () => db],
@@ -169,10 +112,7 @@ inBrowser('setting the expiry of a key that was deleted meanwhile is an error', 
   await page.getByLabel('Expires in').fill('1');
   await shop.db.delete('doomed');
   await press('Set expiry');
-  t.regex(
-    await dialog().getByRole('alert').innerText(),
-    /^No expiry was set, because the key has expired or was deleted/,
-  );
+  t.regex(await dialog().getByRole('alert').innerText(), /^Nothing was changed. The key has expired or was deleted/);
 });
 
 inBrowser('keys and counters with parts are shown, searched and made as their parts', async (t) => {
@@ -307,12 +247,6 @@ inBrowser('folders show how many keys they have, and a link shows a key beyond t
   t.is((await treeNames()).length, 102);
 });
 
-async function isInView(element: Locator): Promise<boolean> {
-  const [box, view] = [await element.boundingBox(), page.viewportSize()];
-  if (box === null || view === null) return false;
-  return box.x >= 0 && box.y >= 0 && box.x + box.width <= view.width && box.y + box.height <= view.height + 1;
-}
-
 inBrowser('an edit that is not stored outlasts the selection of another key', async (t) => {
   await db.setMany([
     ['draft:1', 'one'],
@@ -360,11 +294,11 @@ inBrowser(
     await visit('#/applications');
     await press('Change full');
     await page.getByLabel('Memory').fill('1');
-    await shown(/^full uses 1\.5 MiB, which is 5\d\d KiB above a limit of 1\.0 MiB\. It will refuse writes/, dialog());
+    await shown(
+      /^full uses 1\.5 MiB of the new limit of 1\.0 MiB\. It will refuse writes until 5\d\d KiB is deleted/,
+      dialog(),
+    );
     t.true(await button('Change', dialog()).isDisabled());
-    await page.getByLabel('Eviction').selectOption('allkeys-lru');
-    await shown('will be evicted for good', dialog());
-    await page.getByLabel('Eviction').selectOption('');
     await page.getByLabel('Type full to confirm').fill('full');
     await confirm('Change');
 
@@ -379,6 +313,10 @@ inBrowser(
       await page.getByRole('region', { name: 'Cluster', exact: true }).innerText(),
       /^Health\s.*3 of 3 nodes are up\s+Fullness\s+\d+\.\d %/s,
     );
+    const failed = page.locator('.tile', { hasText: 'Failed / s' });
+    while (!/-full/.test(await failed.innerText()))
+      await Promise.allSettled([full.db.set('more', 'x'.repeat(2 ** 17))]);
+    t.regex(await failed.innerText(), /\smemory-full$/, 'as in the row');
     await page.getByRole('img', { name: /^data \d.*iB, in all \d.*iB$/ }).waitFor();
     t.deepEqual((await page.locator('main h2').allTextContents()).slice(0, 2), ['Applications', 'Memory of all nodes']);
 
@@ -389,14 +327,18 @@ inBrowser(
     t.true(await button('Remove', dialog()).isDisabled());
     await page.getByLabel('Type full to confirm').fill('full');
     await confirm('Remove');
+    full.redis.disconnect();
     // Its data goes at once. Its name stays for about a minute, until the deletions are purged.
-    await page.getByRole('row', { name: /^full removing \d+ B of/ }).waitFor();
+    await page.getByRole('row', { name: /^full .*removing .* \d+ B of/ }).waitFor();
   },
 );
 
-inBrowser('on a phone, the URLs of one of seven applications appear on the screen, and are copied', async (t) => {
-  for (const name of ['a1', 'a2', 'a3', 'a4', 'a5', 'a6'])
-    await stage.api.call('POST', '/applications', { name, memory: '1MiB', databases: 1 });
+inBrowser('on a phone, the URLs of one of eleven applications appear on the screen, and are copied', async (t) => {
+  for (let at = 1; at <= 10; at++)
+    await stage.api.call('POST', '/applications', { name: `a${at}`, memory: '1MiB', databases: 1 });
+  await visit('#/');
+  await page.getByRole('link', { name: /^Show all 1[12]$/ }).waitFor();
+  t.is(await page.getByRole('region', { name: 'Applications' }).locator('tbody tr').count(), 10);
   await page.setViewportSize({ width: 390, height: 700 });
   await visit('#/applications');
   await press('Show a1');
@@ -413,17 +355,7 @@ inBrowser('on a phone, the URLs of one of seven applications appear on the scree
   await confirm('Close');
 });
 
-inBrowser('Kill and Stop warn if partitions would lose their quorum, and the focus stays with the node', async (t) => {
-  await visit('#/');
-  await button('Kill node 3').press('Enter');
-  await button('Kill node 3', dialog()).click({ trial: true });
-  t.is(await dialog().getByRole('alert').count(), 0);
-  await button('Kill node 3', dialog()).press('Enter');
-  await page.locator('tr[data-node="3"][data-state="dead"]:focus-within').waitFor();
-  await stage.api.until('/ring', ({ nodes }: Document) => nodes[2].state === 'dead');
-  for (const verb of ['Kill', 'Stop']) {
-    await press(`${verb} node 2`);
-    await shown('This stops the cluster: all 256 partitions lose their quorum.', dialog());
-    await confirm('Cancel');
-  }
-});
+testTypedInput();
+testActions();
+// It kills nodes.
+testOutage();

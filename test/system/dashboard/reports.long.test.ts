@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { connect } from '@memdb/client';
@@ -6,7 +7,7 @@ import type { Page } from 'playwright-core';
 import { type DevCluster, startDev } from '../e2e/dev-process.js';
 import { freePorts } from '../e2e/free-ports.js';
 import { type Document, ManagerApi } from '../e2e/manager-api.js';
-import { startMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
+import { runMemDb, startMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
 import { CHROMIUM, treeName } from './stage.js';
 import { launchBrowser, logIn, showsHealth } from './team.js';
 
@@ -39,6 +40,7 @@ test('the dashboard reports what has happened, and raises no false alarm', async
   await changesOnlyWhatWasTyped(scene);
   await takesRestartCalmly(scene);
   await removesWithoutConflicts(scene);
+  await pausesAndAborts(scene);
   await refusesInPreview(scene);
 });
 
@@ -122,6 +124,28 @@ async function removesWithoutConflicts(scene: Scene): Promise<void> {
   await page.getByText('A script with the fixed token removed the application shop.').waitFor();
   await page.getByText('private').first().waitFor({ state: 'hidden' });
   t.notRegex(await page.locator('main').innerText(), /configured-token|application-show/);
+}
+
+async function pausesAndAborts({ t, dev, api, page }: Scene): Promise<void> {
+  await runMemDb(t, ['setting', 'transfer.rate', '64KiB'], { directory: dev.directory });
+  await (await dev.connect()).setMany(
+    Array.from({ length: 400 }, (_, at) => [`moved:${at}`, randomBytes(32 * 1024)] as const),
+  );
+  const press = (name: string, within = page.locator('body')) =>
+    within.getByRole('button', { name, exact: true }).click();
+  await press('Leave node 4');
+  await press('Let node 4 leave');
+  await page.goto(`${api.url}/#/memory`);
+  await press('Pause');
+  await page.getByText('A reconfiguration is paused').waitFor();
+  t.true((await api.call('GET', '/cluster')).body.pending.isPaused);
+  await press('Resume');
+  await page.getByText('A reconfiguration is in progress').waitFor();
+  await press('Abort');
+  await press('Abort the change');
+  await page.getByRole('region', { name: 'Pending change' }).waitFor({ state: 'hidden' });
+  t.like((await api.call('GET', '/nodes/4')).body, { standing: 'member', state: 'up' });
+  await page.goto(`${api.url}/#/`);
 }
 
 async function refusesInPreview({ t, dev, api, page }: Scene): Promise<void> {

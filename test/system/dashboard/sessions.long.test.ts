@@ -1,10 +1,13 @@
-import { existsSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { startManager } from '@memdb/clustermanager';
 import test, { type ExecutionContext } from 'ava';
 import type { Browser } from 'playwright-core';
 import { parseAddress } from '../../../src/config/address.js';
 import { managerApp } from '../../harness/support/manager-app.js';
+import { isRefused } from '../../provisioning/staged-applications.js';
 import { ManagerApi } from '../e2e/manager-api.js';
+import { runMemDb } from '../e2e/memdb-process.js';
 import { CHROMIUM, DashboardStage, treeName } from './stage.js';
 import { addManager, copyTab, launchBrowser, logIn, type ManagerProcess, showsHealth, tokenOf } from './team.js';
 
@@ -22,10 +25,11 @@ test('sessions of the dashboard end everywhere, and a page without its manager s
     t.pass();
     return;
   }
-  const stage = await DashboardStage.start(t);
+  const stage = await DashboardStage.start(t, { MEMDB_STORAGE_MAX_ENTRIES: '200' });
   const [browser, second] = await Promise.all([launchBrowser(t), addManager(t, stage.dev)]);
   const scene = { t, stage, browser, second, adminUrl: stage.dev.cluster().adminUrl };
   await showsOwnApplicationAlone(scene);
+  await showsViewerNoValue(scene);
   await logsOutEverywhere(scene);
   await endsWithItsTime(scene);
   await wordsErrorsOfProxy(scene);
@@ -72,7 +76,35 @@ async function showsOwnApplicationAlone({ t, stage, browser, second }: Scene): P
   await page.context().close();
 }
 
+async function showsViewerNoValue({ t, stage, browser, second }: Scene): Promise<void> {
+  const stdout = `${(await runMemDb(t, ['keygen', '--role', 'viewer'], { directory: stage.dev.directory })).stdout}`;
+  appendFileSync(join(stage.dev.directory, '.memdb/keys.toml'), `\n${stdout}`);
+  second.program.signal('SIGHUP');
+  await second.program.logged('reloaded');
+  const page = await logIn(browser, `${second.url}/#/`, /secret = "(.*)"/.exec(stdout)?.[1] ?? '');
+  const refused: string[] = [];
+  page.on('response', (response) => void (response.status() === 403 && refused.push(response.url())));
+  for (const [fragment, text] of [
+    ['', 'node 3'],
+    ['applications', 'neighbour'],
+    ['keys', 'A viewer sees no values'],
+    ['applications/shop', 'Hottest keys'],
+  ]) {
+    await page.goto(`${second.url}/#/${fragment}`);
+    await page.getByText(text).first().waitFor();
+    t.is(await page.locator('main button:not(.copy)').count(), 0, fragment);
+  }
+  t.deepEqual([await page.locator('nav a').allTextContents(), refused], [['Activity', 'Connections'], []]);
+  await page.context().close();
+}
+
+/** The nodes are full meanwhile. */
 async function logsOutEverywhere({ t, stage, browser, second, adminUrl }: Scene): Promise<void> {
+  const db = await stage.dev.connect();
+  await Promise.all(
+    Array.from({ length: 250 }, (_, at) => isRefused(db.set(`filler:${at}`, 'x', { consistency: 'all' }))),
+  );
+  t.true(await isRefused(db.set('one more', 'x', { consistency: 'serial' })));
   const page = await logIn(browser, stage.api.url, adminUrl);
   const copies = [await copyTab(page), await copyTab(page, second.url)];
   const token = await tokenOf(page);
@@ -89,6 +121,7 @@ async function logsOutEverywhere({ t, stage, browser, second, adminUrl }: Scene)
     [],
     'no listing shows the record',
   );
+  await db.deleteRange({ prefix: 'filler:' });
   await page.context().close();
 }
 

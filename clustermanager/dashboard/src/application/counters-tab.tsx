@@ -1,25 +1,28 @@
 import { useState } from 'preact/hooks';
 import { call, messageOf, withQuery } from '../api.js';
-import { byteTextOfKey, textOfBytes } from '../byte-text.js';
+import { byteTextOfKey } from '../byte-text.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { Name, StoredName } from '../components/copy-name.js';
 import { type Column, DataTable } from '../components/data-table.js';
 import { Problem } from '../components/problem.js';
 import { Card, Pause } from '../components/report-card.js';
+import { TextInput } from '../components/text-input.js';
 import type { CounterList } from '../documents.js';
 import { showExpiry, showMoment, showNumberOf } from '../format.js';
 import { nameOfTyped, showName } from '../key-names.js';
 import { useRepeatablePost } from '../repeatable-call.js';
 import { type DataRoute, goTo } from '../route.js';
 import { useSearchReport } from '../search.js';
+import { readInteger } from '../typed-numbers.js';
 import { PrefixSearch } from './parts.js';
-import { pathOfListing } from './store.js';
+import { pathOfCounter, pathOfListing } from './store.js';
 
 type Counter = CounterList['counters'][0];
 
 const REFRESH_MS = 1000;
 
 const COLUMNS: readonly Column<Counter>[] = [
-  { label: 'Counter', kind: 'wide', cell: (counter) => <code>{showName(byteTextOfKey(counter))}</code> },
+  { label: 'Counter', kind: 'wide', cell: (counter) => <Name name={byteTextOfKey(counter)} /> },
   { label: 'Value', kind: 'number', cell: ({ value }) => <strong>{BigInt(value).toLocaleString('en')}</strong> },
   { label: 'Expires', kind: 'number', cell: ({ expiresAt }) => showExpiry(expiresAt) },
 ];
@@ -39,11 +42,7 @@ export function CountersTab({ route }: { readonly route: DataRoute }) {
     label: 'Actions',
     kind: 'row-actions',
     cell: (counter) => (
-      <button
-        type="button"
-        disabled={counter.keyBase64 !== undefined}
-        onClick={() => setAdding(byteTextOfKey(counter))}
-      >
+      <button type="button" onClick={() => setAdding(byteTextOfKey(counter))}>
         Add…
       </button>
     ),
@@ -91,39 +90,38 @@ interface AddDialogProps {
 
 function AddDialog({ application, listed, onAdded, onClose }: AddDialogProps) {
   const [typed, setTyped] = useState('');
-  const [amount, setAmount] = useState('1');
+  const [typedAmount, setAmount] = useState('1');
   const post = useRepeatablePost();
-  const name = textOfBytes(listed || nameOfTyped(typed)) ?? '';
-  const add = (): Promise<void> =>
-    post(withQuery(`/counters/${encodeURIComponent(name)}/add`, { application }), { amount }).then(onAdded);
+  const name = listed || nameOfTyped(typed);
+  const { value: amount, problem } = readInteger(typedAmount);
+  const add = async (): Promise<string> => {
+    await post(pathOfCounter(application, name, '/add'), { amount: `${amount}` });
+    onAdded();
+    return `Added ${amount?.toLocaleString('en')} to ${showName(name)}.`;
+  };
   return (
     <ConfirmDialog
       title="Add to a counter"
+      label={`Add ${amount} to ${showName(name)}`}
       action="Add"
       tone="primary"
-      isReady={name !== '' && /^-?\d+$/.test(amount)}
+      whyNot={
+        name === '' ? 'Name the counter.' : amount === undefined ? (problem ?? 'Say how much to add.') : undefined
+      }
       onConfirm={add}
       onClose={onClose}
     >
       {listed === '' ? (
-        <label class="field">
-          Name
-          <input
-            autocapitalize="none"
-            spellcheck={false}
-            value={typed}
-            onInput={(event) => setTyped(event.currentTarget.value)}
-          />
-        </label>
+        <>
+          <TextInput label="Name" value={typed} onInput={setTyped} />
+          <StoredName name={name} />
+        </>
       ) : (
         <p class="why">
           <code>{showName(listed)}</code>
         </p>
       )}
-      <label class="field">
-        Amount, negative to subtract
-        <input value={amount} onInput={(event) => setAmount(event.currentTarget.value)} />
-      </label>
+      <TextInput label="Amount, negative to subtract" value={typedAmount} onInput={setAmount} />
     </ConfirmDialog>
   );
 }

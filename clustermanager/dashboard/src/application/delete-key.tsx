@@ -1,12 +1,14 @@
-import { call } from '../api.js';
-import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { call, notApplied } from '../api.js';
+import { ConfirmDialog, whyNotKnown } from '../components/confirm-dialog.js';
 import { LockWarning } from '../components/lock-warning.js';
 import { Problem } from '../components/problem.js';
 import type { KeyContent } from '../documents.js';
-import { showBytes, showNumberOf } from '../format.js';
+import { showBytes, showNumberOf, showSpaceContent } from '../format.js';
 import { showName } from '../key-names.js';
 import { useReport } from '../report.js';
 import { pathOfKey, pathOfSpace, type Store, storeName } from './store.js';
+
+const REFRESH_MS = 1000;
 
 interface DeleteKeyProps {
   readonly store: Store;
@@ -16,29 +18,39 @@ interface DeleteKeyProps {
   readonly onClose: () => void;
 }
 
-/** Asks whether to delete a key or drop a space, once it has looked at its size, and whether it is a held lock. */
+/** Asks whether to delete a key or drop a space, and shows what that holds meanwhile. */
 export function DeleteKey({ store, name, isSpace, onDeleted, onClose }: DeleteKeyProps) {
-  const { answer, problem, isLoading } = useReport<KeyContent>(pathOfKey(store, name, '/content'));
+  const report = useReport<KeyContent>(pathOfKey(store, name, '/content'), REFRESH_MS);
+  const { answer, problem } = report;
+  const verb = isSpace ? 'Drop' : 'Delete';
+  const send = async (): Promise<string> => {
+    const { applied } = await call<{ applied?: boolean }>('DELETE', (isSpace ? pathOfSpace : pathOfKey)(store, name));
+    if (applied === false) throw notApplied('The space has expired or was dropped before.');
+    return `${isSpace ? 'Dropped' : 'Deleted'} ${showName(name)}.`;
+  };
   return (
     <ConfirmDialog
       title={isSpace ? 'Drop this space?' : 'Delete this key?'}
-      action={isSpace ? 'Drop' : 'Delete'}
-      isReady={!isLoading}
-      onConfirm={() => call('DELETE', (isSpace ? pathOfSpace : pathOfKey)(store, name)).then(onDeleted)}
+      label={`${verb} ${showName(name)} in ${storeName(store)}`}
+      action={verb}
+      whyNot={answer?.isLock ? 'A held lock stays.' : whyNotKnown(report)}
+      onConfirm={send}
+      onDone={onDeleted}
       onClose={onClose}
     >
       <p class="why">
         <code>{showName(name)}</code> in {storeName(store)}
       </p>
-      {answer && <p role="status">{lossText(answer)}</p>}
-      {answer?.isLock ? <LockWarning /> : null}
+      {answer?.isLock ? <LockWarning /> : answer && <p role="status">{lossText(answer)}</p>}
       <Problem text={problem} />
     </ConfirmDialog>
   );
 }
 
-function lossText({ type, bytes, elements }: KeyContent): string {
+function lossText(content: KeyContent): string {
+  const { type, bytes, elements } = content;
   if (type === 'none') return 'It has expired or was deleted.';
-  const count = elements === undefined ? '' : ` in ${showNumberOf(elements, type === 'space' ? 'key' : 'element')}`;
-  return `It has ${showBytes(bytes)}${count}. A deletion cannot be undone.`;
+  const held =
+    type === 'space' ? showSpaceContent(content) : elements !== undefined && showNumberOf(elements, 'element');
+  return `It has ${showBytes(bytes)}${held ? ` in ${held}` : ''}. A deletion cannot be undone.`;
 }

@@ -1,10 +1,11 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { call, messageOf } from '../api.js';
+import { call, messageOf, notApplied } from '../api.js';
 import { CollectionElements } from '../components/collection-elements.js';
+import { CopyName, StoredName } from '../components/copy-name.js';
 import { LockWarning } from '../components/lock-warning.js';
 import { Problem } from '../components/problem.js';
 import type { Comparison, KeyContent } from '../documents.js';
-import { showBytes, showExpiry, showNumberOf } from '../format.js';
+import { showBytes, showExpiry, showSpaceContent } from '../format.js';
 import { showName } from '../key-names.js';
 import { useOnExpiry } from '../on-expiry.js';
 import { useIsAdmin } from '../role.js';
@@ -20,6 +21,8 @@ const EXPIRY_CHECK_MS = 1000;
 interface KeyPanelProps {
   readonly store: Store;
   readonly name: string;
+  /** The link that opens the key as a space. */
+  readonly spaceAddress: string;
   /** The key is read again whenever this number changes. */
   readonly asked: number;
   readonly onRead: (content: KeyContent) => void;
@@ -29,17 +32,18 @@ interface KeyPanelProps {
 }
 
 /** Shows a key, follows its changes, and lets the user edit or create it. */
-export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onClose }: KeyPanelProps) {
+export function KeyPanel({ store, name, spaceAddress, asked, onRead, onChanged, onDelete, onClose }: KeyPanelProps) {
   const { content, problem, unfollowed, read } = useContent(store, name, asked);
   useEffect(() => content && onRead(content), [content]);
   const [newType, setNewType] = useState('string');
   const [isExpiring, setIsExpiring] = useState(false);
   const isAdmin = useIsAdmin();
   const changed = (): Promise<void> => read().then(onChanged);
-  const storeExpiry = async (ttlMs: number | null): Promise<void> => {
+  const storeExpiry = async (ttlMs: number | null): Promise<string> => {
     const { applied } = await call<{ applied: boolean }>('PUT', pathOfKey(store, name, '/expiry'), { ttlMs });
     await changed();
-    if (!applied) throw new Error('No expiry was set, because the key has expired or was deleted.');
+    if (!applied) throw notApplied('The key has expired or was deleted.');
+    return `${ttlMs === null ? 'Removed' : 'Set'} the expiry of ${showName(name)}.`;
   };
   const storeValue: StoreValue = async (value, { value: shown, valueBase64 }) => {
     const expected = (shown ?? valueBase64) === undefined ? null : { value: shown, valueBase64 };
@@ -58,11 +62,12 @@ export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onCl
   return (
     <section class="card key-pane" aria-label="Key" onKeyDown={onKeyDown}>
       <div class="key-head">
-        {isFound ? <TypeBadge type={type} /> : null}
+        {isFound ? <TypeBadge type={content.isLock ? 'lock' : type} /> : null}
         <h2 tabIndex={-1}>
           <code>{showName(name)}</code>
         </h2>
-        {isFound ? (
+        {isSecureContext ? <CopyName name={name} /> : null}
+        {isFound && !content.isLock ? (
           <IconButton
             icon="delete"
             label={type === 'space' ? 'Drop the space' : 'Delete the key'}
@@ -71,6 +76,7 @@ export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onCl
         ) : null}
         <IconButton icon="close" label="Close the key" onClick={onClose} />
       </div>
+      <StoredName name={name} />
       <Problem text={problem} />
       {problem !== '' && content !== undefined ? <p class="hint">What is shown is from before.</p> : null}
       {content?.isLock ? <LockWarning /> : null}
@@ -83,9 +89,11 @@ export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onCl
           <span class="muted lead" title={content.expiresAt ?? undefined}>
             Expires <strong>{showExpiry(content.expiresAt)}</strong>
           </span>
-          <button type="button" onClick={() => setIsExpiring(true)}>
-            Expiry…
-          </button>
+          {content.isLock ? null : (
+            <button type="button" onClick={() => setIsExpiring(true)}>
+              Expiry…
+            </button>
+          )}
         </div>
       ) : (
         <>
@@ -97,8 +105,8 @@ export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onCl
         <StringValue address={addressIn(store, name)} name={name} content={content} onStore={storeValue} />
       ) : type === 'space' ? (
         <p>
-          {isFound ? `It has ${showNumberOf(content.elements ?? 0, 'key')}.` : 'Its first key creates it.'}{' '}
-          <a class="link" href={addressIn({ ...store, space: name })}>
+          {isFound ? `It has ${showSpaceContent(content)}.` : 'Its first key creates it.'}{' '}
+          <a class="link" href={spaceAddress}>
             Open the space
           </a>
         </p>
@@ -114,7 +122,12 @@ export function KeyPanel({ store, name, asked, onRead, onChanged, onDelete, onCl
       )}
       {isAdmin && name !== '' ? <KeyExplanation store={store} name={name} version={content} /> : null}
       {isExpiring && content !== undefined ? (
-        <ExpiryDialog content={content} onStore={storeExpiry} onClose={() => setIsExpiring(false)} />
+        <ExpiryDialog
+          content={content}
+          label={`Change the expiry of ${showName(name)}`}
+          onStore={storeExpiry}
+          onClose={() => setIsExpiring(false)}
+        />
       ) : null}
     </section>
   );

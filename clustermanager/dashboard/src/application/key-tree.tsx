@@ -1,5 +1,6 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { showBytes, showExpiry, showIfKnown, showKeysAndSpaces, showMoment, showNumberOf } from '../format.js';
+import { storedFormOf } from '../components/copy-name.js';
+import { showBytes, showExpiry, showIfKnown, showKeysAndSpaces, showMoment, showSpaceContent } from '../format.js';
 import { showName } from '../key-names.js';
 import { useOnExpiry } from '../on-expiry.js';
 import { Icon, TypeBadge } from './parts.js';
@@ -104,6 +105,17 @@ export function KeyTree({
     event.preventDefault();
     move(item);
   };
+  const activeName = items[active]?.row?.name;
+  useEffect(() => {
+    // Without a selection, the event does not come to the tree.
+    const onCopy = (event: ClipboardEvent): void => {
+      if (activeName === undefined || document.activeElement !== tree.current || `${getSelection()}` !== '') return;
+      event.preventDefault();
+      event.clipboardData?.setData('text/plain', storedFormOf(activeName));
+    };
+    addEventListener('copy', onCopy);
+    return () => removeEventListener('copy', onCopy);
+  }, [activeName]);
   const onClick = ({ target }: MouseEvent): void => {
     const item = items[Number((target as Element).closest<HTMLElement>('.tree-item')?.dataset.at)];
     tree.current?.focus({ preventScroll: true });
@@ -175,12 +187,10 @@ function Row({ row, hidden }: { readonly row: TreeRow; readonly hidden: number }
     );
   return (
     <>
-      <TypeBadge type={type} />
+      <TypeBadge type={row.isLock ? 'lock' : type} />
       {label}
       {expiresAt == null ? null : <span class="tree-fact">expires {showExpiry(expiresAt)}</span>}
-      {type === 'space' && elements !== undefined ? (
-        <span class="tree-fact">{showNumberOf(elements, 'key')}</span>
-      ) : null}
+      {type === 'space' && elements !== undefined ? <span class="tree-fact">{showSpaceContent(row)}</span> : null}
       <span class="tree-fact">{showIfKnown(bytes, showBytes)}</span>
       {type === 'space' ? <span class="twist" /> : null}
     </>

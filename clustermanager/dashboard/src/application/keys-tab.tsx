@@ -2,18 +2,21 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiFailure, call, withQuery } from '../api.js';
 import { byteTextOf } from '../byte-text.js';
 import { ConfirmDialog } from '../components/confirm-dialog.js';
+import { StoredName } from '../components/copy-name.js';
+import { TextInput } from '../components/text-input.js';
 import type { Application, Databases, KeyList, TreeLevel } from '../documents.js';
 import { showNumberOf } from '../format.js';
 import { nameOfTyped, showName, spellingsOf } from '../key-names.js';
-import { type DataRoute, goTo } from '../route.js';
+import { addressOf, type DataRoute, goTo, intoSpace, outOfSpace } from '../route.js';
 import { DeleteKey } from './delete-key.js';
 import { DeletePrefix } from './delete-prefix.js';
 import { drafts } from './drafts.js';
 import { KeyPanel } from './key-panel.js';
 import { KeyTree } from './key-tree.js';
 import { IconButton, PrefixSearch } from './parts.js';
+import { SpacePane } from './space-pane.js';
 import { addressIn, pathOfListing, prefixOptions, type Store, storeName, storeOptions } from './store.js';
-import { leaveSpace, StoreChoice } from './store-choice.js';
+import { StoreChoice } from './store-choice.js';
 import type { ReadPage, TreeRow } from './tree-levels.js';
 
 /** A larger store is indexed only if the user asks for it. */
@@ -52,8 +55,7 @@ export function KeysTab(props: KeysTabProps) {
   const isSorted = whyUnsorted === undefined;
   const refresh = (): void => setAsked((last) => last + 1);
   const select = (name: string | undefined): void => goTo({ ...route, key: name });
-  const open = ({ name, type }: TreeRow): void =>
-    type === 'space' ? goTo({ ...route, space: name, prefix: undefined, key: undefined }) : select(name);
+  const open = ({ name, type }: TreeRow): void => (type === 'space' ? goTo(intoSpace(route, name)) : select(name));
   const read: ReadPage = async (below, cursor) => {
     const options = { ...storeOptions(store), cursor };
     const order = { application: undefined, delimiter, reverse: `${isReverse}`, counts: 'true' };
@@ -126,17 +128,21 @@ export function KeysTab(props: KeysTabProps) {
             selectedRow={selectedRow?.address === keyAddress ? selectedRow : undefined}
             asked={asked}
             onSelect={open}
-            onLeave={() => space !== undefined && leaveSpace(route)}
-            onDelete={(row) => row.name !== '' && setDeleting(row)}
+            onLeave={() => space !== undefined && goTo(outOfSpace(route))}
+            onDelete={(row) => row.name !== '' && !row.isLock && setDeleting(row)}
           />
         </section>
+        {space === undefined ? null : (
+          <SpacePane key={storeAddress} route={route} store={{ ...store, space }} isHidden={key !== undefined} />
+        )}
         {key === undefined ? (
-          <NoKey />
+          space === undefined && <NoKey />
         ) : (
           <KeyPanel
             key={keyAddress}
             store={store}
             name={key}
+            spaceAddress={addressOf(intoSpace(route, key))}
             asked={asked}
             onRead={(content) => setSelectedRow({ ...content, name: key, address: keyAddress })}
             onChanged={refresh}
@@ -241,8 +247,8 @@ function NoKey() {
     <div class="card key-pane no-key muted">
       <p>Select a key to see its value.</p>
       <p class="hint">
-        <kbd>↑</kbd> <kbd>↓</kbd> move · <kbd>→</kbd> open · <kbd>←</kbd> close · <kbd>Del</kbd> delete · <kbd>/</kbd>{' '}
-        search
+        <kbd>↑</kbd> <kbd>↓</kbd> move · <kbd>→</kbd> open · <kbd>←</kbd> close · <kbd>Del</kbd> delete ·{' '}
+        <kbd>Ctrl</kbd>+<kbd>C</kbd> copy the name · <kbd>/</kbd> search
       </p>
     </div>
   );
@@ -261,19 +267,12 @@ function NameDialog({ store, onName, onClose }: NameDialogProps) {
       title="Add a key"
       action="Continue"
       tone="primary"
-      isReady={name !== ''}
-      onConfirm={async () => onName(nameOfTyped(name))}
+      whyNot={nameOfTyped(name) === '' ? 'Name the key.' : undefined}
+      onConfirm={async () => void onName(nameOfTyped(name))}
       onClose={onClose}
     >
-      <label class="field">
-        Its name in {storeName(store)}
-        <input
-          autocapitalize="none"
-          spellcheck={false}
-          value={name}
-          onInput={(event) => setName(event.currentTarget.value)}
-        />
-      </label>
+      <TextInput label={`Its name in ${storeName(store)}`} value={name} onInput={setName} />
+      <StoredName name={nameOfTyped(name)} />
       <p class="hint">
         For a key with parts, write <code>user › 42</code>. If the key exists, it is opened.
       </p>

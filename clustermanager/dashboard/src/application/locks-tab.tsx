@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
 import { byteTextOfKey } from '../byte-text.js';
+import { Name } from '../components/copy-name.js';
 import { type Column, DataTable } from '../components/data-table.js';
 import { Card, Pause, ReportState } from '../components/report-card.js';
 import type { LockList } from '../documents.js';
-import { showDuration, showNumberOf, showSeconds, showText } from '../format.js';
-import { showName } from '../key-names.js';
+import { showDuration, showMoment, showNumberOf, showSeconds, showText } from '../format.js';
 import { type DataRoute, goTo } from '../route.js';
 import { useSearchReport } from '../search.js';
 import { PrefixSearch } from './parts.js';
@@ -20,12 +20,16 @@ const COLUMNS: readonly Column<Lock>[] = [
     kind: 'wide',
     cell: (lock) => (
       <>
-        <code>{showName(byteTextOfKey(lock))}</code>
-        {lock.holder.value === undefined ? null : <span class="chip info">election</span>}
+        <Name name={byteTextOfKey(lock)} />
+        {lock.kind === 'lock' ? null : <span class="chip info">{lock.kind}</span>}
       </>
     ),
   },
-  { label: 'Holder', cell: ({ holder }) => <Ticket ticket={holder} verb="renewed" /> },
+  {
+    label: 'Holder',
+    cell: ({ kind, holder }) =>
+      kind === 'period' ? <Claim ticket={holder} /> : <Ticket ticket={holder} verb="renewed" />,
+  },
   {
     label: 'Waiters',
     cell: ({ waiters, waiting }) =>
@@ -67,6 +71,18 @@ export function LocksTab({ route }: { readonly route: DataRoute }) {
         <DataTable columns={COLUMNS} rows={locks} idOf={byteTextOfKey} />
       </div>
     </Card>
+  );
+}
+
+function Claim({ ticket: { id, address, value, writtenAtMs } }: { readonly ticket: Lock['holder'] }) {
+  return (
+    <>
+      <strong title={`ticket ${id}`}>{address ?? 'an unknown address'}</strong>
+      <small>
+        claimed the period from {showMoment(Number(value))}
+        {writtenAtMs === undefined ? '' : `, ${showDuration(Date.now() - writtenAtMs)} ago`}
+      </small>
+    </>
   );
 }
 

@@ -9,6 +9,8 @@ const ICONS = {
   refresh: 'M20 12a8 8 0 1 1-2.6-5.9L20 8.5M20 4v4.5h-4.5',
   reverse: 'M8 4v16M4 16l4 4 4-4M16 20V4M12 8l4-4 4 4',
   back: 'M19 12H5M11 6l-6 6 6 6',
+  copy: 'M9 9h11v11H9ZM5 15H4V4h11v1',
+  done: 'M5 13l4 4L19 7',
   close: 'M6 6l12 12M18 6 6 18',
   delete: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13',
 } as const;
@@ -40,7 +42,7 @@ export function IconButton({ icon, label, isPressed, onClick }: IconButtonProps)
 export function TypeBadge({ type }: { readonly type: string }) {
   return (
     <span class="type-badge" data-type={type}>
-      {TYPE_NAMES[type] ?? type}
+      {type === 'lock' ? 'Lock' : (TYPE_NAMES[type] ?? type)}
     </span>
   );
 }

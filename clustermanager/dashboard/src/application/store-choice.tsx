@@ -4,9 +4,9 @@ import { Segments } from '../components/segments.js';
 import type { Databases } from '../documents.js';
 import { showNumberOf } from '../format.js';
 import { showName } from '../key-names.js';
-import { type DataRoute, goTo } from '../route.js';
+import { addressOf, type DataRoute, goTo, outOfSpace } from '../route.js';
 import { IconButton, TypeBadge } from './parts.js';
-import { addressIn, type Store } from './store.js';
+import type { Store } from './store.js';
 
 const CLUSTER_DATABASES = 256;
 
@@ -23,9 +23,9 @@ export function StoreChoice({ route, store, databases }: StoreChoiceProps) {
   if (space !== undefined)
     return (
       <>
-        <IconButton icon="back" label="Leave the space" onClick={() => leaveSpace(route)} />
+        <IconButton icon="back" label="Leave the space" onClick={() => goTo(outOfSpace(route))} />
         <TypeBadge type="space" />
-        <a class="space-name link" href={addressIn({ ...store, space: undefined }, space)}>
+        <a class="space-name link" href={addressOf({ ...route, key: undefined })}>
           <code>{showName(space)}</code>
         </a>
       </>
@@ -79,9 +79,4 @@ export function StoreChoice({ route, store, databases }: StoreChoiceProps) {
       )}
     </>
   );
-}
-
-/** Shows the main store, with the space selected. */
-export function leaveSpace(route: DataRoute): void {
-  goTo({ ...route, space: undefined, prefix: undefined, key: route.space });
 }

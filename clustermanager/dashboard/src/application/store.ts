@@ -14,6 +14,8 @@ export interface Store {
   readonly space: string | undefined;
 }
 
+export type SpaceStore = Store & { readonly space: string };
+
 export function storeName({ application, database, space }: Store): string {
   if (space !== undefined) return `the space ${showName(space)}`;
   if (application === undefined) return database === undefined ? 'the main store' : `database ${database}`;
@@ -36,6 +38,10 @@ export function pathOfPrefix(store: Store, prefix: string): string {
 
 export function pathOfSpace(store: Store, name: string): string {
   return pathIn(store, `/spaces/${encoded(name)}`);
+}
+
+export function pathOfCounter(application: string | undefined, name: string, action: string): string {
+  return withQuery(`/counters/${encoded(name)}${action}`, { encoding: 'base64url', application });
 }
 
 /** The path that lists the names with a prefix, in an application or in the whole cluster. */

@@ -1,19 +1,22 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { messageOf } from '../api.js';
+import { notApplied } from '../api.js';
+import { useAction } from '../attempts.js';
 import { byteTextOf, hexDump } from '../byte-text.js';
 import { CopyButton } from '../components/copy-button.js';
 import { EditConflict, type ShownString, storeLabel } from '../components/edit-conflict.js';
 import { JsonView } from '../components/json-view.js';
-import { Problem } from '../components/problem.js';
+import { Outcome } from '../components/outcome.js';
 import { Segments } from '../components/segments.js';
 import { TextField } from '../components/text-field.js';
 import type { KeyContent } from '../documents.js';
 import { showText } from '../format.js';
 import { isJsonContainer } from '../json-lines.js';
+import { showName } from '../key-names.js';
 import { drafts } from './drafts.js';
 
 type Format = 'JSON' | 'Text' | 'Hex';
 
+const CONFLICT = 'The key has changed.';
 const HEX_BYTES_MAX = 64 * 1024;
 
 /** Stores the value if the key still is as `shown`. Otherwise it returns what the key holds now. */
@@ -61,15 +64,17 @@ export function StringValue(props: StringValueProps) {
           {cut || (format === 'Hex' && bytes > HEX_BYTES_MAX) ? 'Only its beginning is shown.' : ''}
         </span>
         {value === undefined || cut ? null : <CopyButton text={value} subject="the value" />}
-        <button
-          ref={editButton}
-          type="button"
-          disabled={!isEditable}
-          title={isEditable ? undefined : 'A text field would alter this value.'}
-          onClick={() => setIsEditing(true)}
-        >
-          Edit
-        </button>
+        {props.content.isLock ? null : (
+          <button
+            ref={editButton}
+            type="button"
+            disabled={!isEditable}
+            title={isEditable ? undefined : 'A text field would alter this value.'}
+            onClick={() => setIsEditing(true)}
+          >
+            Edit
+          </button>
+        )}
       </div>
       <section class="value" aria-label="Value">
         {shown}
@@ -87,8 +92,7 @@ function Editor({
 }: StringValueProps & { readonly onEditing: (isEditing: boolean) => void }) {
   const [{ before, text }, setDraft] = useState(drafts().get(address) ?? { name, before: value, text: value ?? '' });
   const [held, setHeld] = useState<KeyContent>();
-  const [problem, setProblem] = useState('');
-  const isStoring = useRef(false);
+  const { attempt, isBusy, mayHaveRun, run } = useAction();
   const field = useRef<HTMLTextAreaElement>(null);
   useEffect(() => void (before !== undefined && field.current?.focus()), []);
   const end = (): void => {
@@ -97,17 +101,13 @@ function Editor({
   };
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
-    if (isStoring.current) return;
-    isStoring.current = true;
-    setProblem('');
-    try {
+    const store = async (): Promise<string> => {
       const other = await onStore(text, held ?? { value: before });
-      if (other === undefined) end();
-      else setHeld(other);
-    } catch (error) {
-      setProblem(messageOf(error));
-    }
-    isStoring.current = false;
+      setHeld(other);
+      if (other !== undefined) throw notApplied(CONFLICT);
+      return `Stored ${showName(name)}.`;
+    };
+    if (await run(`Store ${showName(name)}`, store)) end();
   };
   const edit = (typed: string): void => {
     const draft = { name, before, text: typed };
@@ -123,7 +123,7 @@ function Editor({
   const ignoreRepeat = (event: MouseEvent): void => void (event.detail > 1 && event.preventDefault());
   return (
     <form class="editor" onSubmit={submit} onKeyDown={onKeyDown}>
-      <TextField field={field} label="New value" rows={8} value={text} onEdit={edit} />
+      <TextField field={field} label="New value" rows={8} value={text} isBusy={isBusy} onEdit={edit} />
       {held !== undefined ? (
         <EditConflict held={held} />
       ) : value === before || value === text ? null : (
@@ -134,14 +134,14 @@ function Editor({
       {isJsonContainer(before ?? '') && !isJsonContainer(text) ? (
         <p class="warning">This is no longer a valid JSON object or array.</p>
       ) : null}
-      <Problem text={problem} />
+      {held === undefined || attempt?.detail !== CONFLICT ? <Outcome attempt={attempt} /> : null}
       <div class="actions">
         {type === 'none' ? null : (
           <button type="button" onClick={end}>
-            Cancel
+            {mayHaveRun ? 'Close' : 'Cancel'}
           </button>
         )}
-        <button type="submit" class="primary" onClick={ignoreRepeat}>
+        <button type="submit" class="primary" aria-busy={isBusy} onClick={ignoreRepeat}>
           {storeLabel(held)}
         </button>
       </div>

@@ -1,3 +1,5 @@
+import type { Quantity } from '../typed-numbers.js';
+
 export interface Amount {
   readonly typed: string;
   /** What one unit is worth. */
@@ -6,31 +8,31 @@ export interface Amount {
 
 interface AmountFieldProps {
   readonly label: string;
-  readonly units: Readonly<Record<string, number>>;
+  readonly quantity: Quantity;
   readonly amount: Amount;
-  readonly placeholder?: string;
   readonly onChange: (amount: Amount) => void;
 }
 
-/** A number with a choice of units. */
-export function AmountField({ label, units, amount, placeholder, onChange }: AmountFieldProps) {
+/** A number with a choice of units, which a typed unit overrides. */
+export function AmountField({ label, quantity, amount, onChange }: AmountFieldProps) {
   return (
     <div class="field-row">
       <label class="field">
         {label}
         <input
-          inputMode="decimal"
-          placeholder={placeholder}
+          autocapitalize="none"
+          spellcheck={false}
           value={amount.typed}
           onInput={(event) => onChange({ ...amount, typed: event.currentTarget.value })}
         />
       </label>
       <select
         aria-label="Unit"
+        disabled={/[a-z]/i.test(amount.typed)}
         value={amount.unit}
         onChange={(event) => onChange({ ...amount, unit: Number(event.currentTarget.value) })}
       >
-        {Object.entries(units).map(([name, unit]) => (
+        {Object.entries(quantity.units).map(([name, unit]) => (
           <option key={name} value={unit}>
             {name}
           </option>
@@ -38,10 +40,4 @@ export function AmountField({ label, units, amount, placeholder, onChange }: Amo
       </select>
     </div>
   );
-}
-
-/** Undefined unless it is a positive number. */
-export function totalOf({ typed, unit }: Amount): number | undefined {
-  const total = /^\s*\d+(\.\d+)?\s*$/.test(typed) ? Math.round(Number(typed) * unit) : 0;
-  return total > 0 && Number.isSafeInteger(total) ? total : undefined;
 }

@@ -1,19 +1,29 @@
-import type { ApplicationAccess } from '../documents.js';
+import type { Application, ApplicationAccess, Connections } from '../documents.js';
 import { showNumberOf } from '../format.js';
-import { useReport } from '../report.js';
+import { type Report, useReport } from '../report.js';
 import { Dialog } from './confirm-dialog.js';
 import { CopyButton } from './copy-button.js';
 import { type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
+import { ReportState } from './report-card.js';
 
-const CONNECTION_COLUMNS: readonly Column<NonNullable<ApplicationAccess['oldConnections']>[number]>[] = [
+const CONNECTION_COLUMNS: readonly Column<Connections['connections'][number]>[] = [
   { label: 'Address', cell: ({ address }) => address },
   { label: 'Protocol', cell: ({ protocol }) => protocol },
   { label: 'Client', kind: 'wide', cell: ({ clientName }) => clientName },
 ];
 
+const REFRESH_MS = 1000;
+
+interface AccessDialogProps {
+  readonly name: string;
+  /** Undefined until the list has a new application. */
+  readonly application: Application | undefined;
+  readonly onClose: () => void;
+}
+
 /** Shows the URLs with which programs connect to an application. */
-export function AccessDialog({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
+export function AccessDialog({ name, application, onClose }: AccessDialogProps) {
   const { answer, problem } = useReport<ApplicationAccess>(`/applications/${name}`);
   return (
     <Dialog title={`The URLs of ${name}`} onClose={onClose}>
@@ -29,7 +39,7 @@ export function AccessDialog({ name, onClose }: { readonly name: string; readonl
               ) : (
                 <Url label="REDIS_URL" url={answer.redisUrl} />
               )}
-              <OldConnections access={answer} />
+              {application?.earlierKeyId && <LiveOldConnections application={application} />}
             </>
           )}
           <div class="actions">
@@ -55,19 +65,29 @@ function Url({ label, url }: { readonly label: string; readonly url: string }) {
   );
 }
 
+function LiveOldConnections({ application }: { readonly application: Application }) {
+  const report = useReport<Connections>(`/connections?application=${application.name}`, REFRESH_MS);
+  return <OldConnections application={application} report={report} />;
+}
+
 /** During a rotation, the connections that use the earlier secret. */
-export function OldConnections({ access: { oldConnections } }: { readonly access: ApplicationAccess }) {
-  if (oldConnections === undefined) return null;
+export function OldConnections({
+  application,
+  report,
+}: {
+  readonly application: Application;
+  readonly report: Report<Connections>;
+}) {
+  const rows = report.answer?.connections.filter(({ clientKey }) => clientKey === application.earlierKeyId);
   return (
     <>
-      <p class={oldConnections.length === 0 ? 'muted' : 'warning'}>
-        The earlier secret is used by {showNumberOf(oldConnections.length, 'connection')}.
-      </p>
-      <DataTable
-        columns={CONNECTION_COLUMNS}
-        rows={oldConnections}
-        idOf={({ node, address }) => `${node} ${address}`}
-      />
+      <ReportState report={report} />
+      {rows && (
+        <p class={rows.length === 0 ? 'muted' : 'warning'}>
+          The earlier secret is used by {showNumberOf(rows.length, 'connection')}.
+        </p>
+      )}
+      <DataTable columns={CONNECTION_COLUMNS} rows={rows ?? []} idOf={({ node, address }) => `${node} ${address}`} />
     </>
   );
 }

@@ -1,52 +1,71 @@
+import { parseBytes } from '@memdb/protocol/parts/sizes.js';
 import { useState } from 'preact/hooks';
 import { call } from '../api.js';
-import type { Application, ApplicationAccess, Connections, Databases } from '../documents.js';
+import { harmOf } from '../application-harm.js';
+import type { Application, Connections, Databases } from '../documents.js';
 import { showBytes, showNumberOf } from '../format.js';
 import { useRepeatablePost } from '../repeatable-call.js';
 import { useReport } from '../report.js';
-import { type Amount, AmountField, totalOf } from './amount-field.js';
+import { type Quantity, readAmount, readInteger } from '../typed-numbers.js';
+import { type Amount, AmountField } from './amount-field.js';
 import { OldConnections } from './application-access.js';
-import { ConfirmDialog } from './confirm-dialog.js';
+import { ConfirmDialog, whyNotKnown } from './confirm-dialog.js';
 import { Problem } from './problem.js';
+import { TextInput } from './text-input.js';
 
-const SIZE_UNITS = { MiB: 2 ** 20, GiB: 2 ** 30 };
+const MIB = 2 ** 20;
+const SIZE: Quantity = { units: { MiB: MIB, GiB: 2 ** 30 }, parse: parseBytes, example: '512MiB or 1.5' };
 const POLICIES = ['noeviction', 'volatile-lru', 'allkeys-lru'];
 const REFRESH_MS = 1000;
 
 export interface ApplicationDialogProps<Subject = Application> {
   /** As it is now, not as it was when the dialog opened. */
   readonly application: Subject;
-  readonly onDone: (answer: Partial<ApplicationAccess>) => void;
+  /** Gets the name of the application if the action has given it new URLs. */
+  readonly onDone: (withNewUrls?: string) => void;
   readonly onClose: () => void;
 }
 
 /** Creates an application, or changes one. A field that is left empty is not sent. */
 export function SettingsDialog({ application, onDone, onClose }: ApplicationDialogProps<Application | undefined>) {
-  const [name, setName] = useState('');
-  const [memory, setMemory] = useState<Amount>({ typed: '', unit: SIZE_UNITS.MiB });
-  const [databases, setDatabases] = useState(application ? '' : '16');
+  const [typedName, setName] = useState('');
+  const [amount, setAmount] = useState<Amount>({ typed: '', unit: MIB });
+  const [typedCount, setCount] = useState(application ? '' : '16');
   const [eviction, setEviction] = useState(application ? '' : 'noeviction');
+  const name = typedName.trim();
+  const [memory, count] = [readAmount(amount.typed, amount.unit, SIZE), readInteger(typedCount)];
   const settings = {
-    memory: totalOf(memory),
+    memory: memory.value,
     eviction: eviction || undefined,
-    databases: databases.trim() ? Number(databases) : undefined,
+    databases: count.value === undefined ? undefined : Number(count.value),
   };
-  const harm = application && harmOf(application, settings.memory, settings.eviction);
-  const isSound = (memory.typed === '' || settings.memory !== undefined) && /^\s*\d*\s*$/.test(databases);
-  const isWhole = application
-    ? Object.values(settings).some((value) => value !== undefined) && (harm === undefined || name === application.name)
-    : name.trim() !== '' && settings.memory !== undefined;
-  const send = (): Promise<Partial<ApplicationAccess>> =>
-    application
-      ? call('PATCH', `/applications/${application.name}`, settings)
-      : call('POST', '/applications', { ...settings, name: name.trim() });
+  const report = useReport<Databases>('/databases', REFRESH_MS);
+  const own = report.answer?.databases.filter((one) => one.application === application?.name);
+  const harm = application && own && harmOf(application, own, settings.memory, settings.eviction);
+  const whyIncomplete = (): string | undefined => {
+    if (application === undefined)
+      return name === '' ? 'Give it a name.' : memory.value === undefined ? 'Say how much it may store.' : undefined;
+    if (Object.values(settings).every((value) => value === undefined)) return 'Fill in what you want to change.';
+    return whyNotKnown(report) ?? (harm === undefined ? undefined : whyUnconfirmed(name, application));
+  };
+  const send = async (): Promise<string> => {
+    if (application) await call('PATCH', `/applications/${application.name}`, settings);
+    else await call('POST', '/applications', { ...settings, name });
+    return application ? `Changed ${application.name}.` : `Created ${name}.`;
+  };
   return (
     <ConfirmDialog
       title={application ? `Change ${application.name}` : 'Create an application'}
+      label={application ? `Change ${application.name}` : `Create ${name}`}
       action={application ? 'Change' : 'Create'}
       tone={harm === undefined ? 'primary' : 'danger'}
-      isReady={isSound && isWhole}
-      onConfirm={() => send().then(onDone)}
+      whyNot={
+        (memory.problem && `Memory: ${memory.problem}`) ??
+        (count.problem && `Databases: ${count.problem}`) ??
+        whyIncomplete()
+      }
+      onConfirm={send}
+      onDone={() => onDone(application ? undefined : name)}
       onClose={onClose}
     >
       <p>
@@ -54,13 +73,18 @@ export function SettingsDialog({ application, onDone, onClose }: ApplicationDial
           ? `It uses ${showBytes(application.usedBytes)} of ${showBytes(application.limitBytes)}. What you leave empty stays as it is.`
           : 'It gets an access key, the names that begin with its own, and a Redis store.'}
       </p>
-      {application ? null : <TextInput label="Name" placeholder="shop" value={name} onInput={setName} />}
-      <AmountField label="Memory" units={SIZE_UNITS} amount={memory} onChange={setMemory} />
+      {application ? (
+        <Problem text={report.problem} />
+      ) : (
+        <TextInput label="Name" placeholder="shop" value={typedName} onInput={setName} />
+      )}
+      <AmountField label="Memory" quantity={SIZE} amount={amount} onChange={setAmount} />
+      {memory.value === undefined ? null : <p class="hint">Its limit will be {showBytes(memory.value)}.</p>}
       <TextInput
         label="Databases"
         placeholder={`${application?.databases ?? '1 to 16'}`}
-        value={databases}
-        onInput={setDatabases}
+        value={typedCount}
+        onInput={setCount}
       />
       {application && settings.databases !== undefined ? (
         <p class="hint">Another number of databases makes its Redis clients connect again. Only empty ones can go.</p>
@@ -79,39 +103,35 @@ export function SettingsDialog({ application, onDone, onClose }: ApplicationDial
           <p class="critical" role="alert">
             {harm}
           </p>
-          <TextInput label={`Type ${application.name} to confirm`} value={name} onInput={setName} />
+          <TextInput label={`Type ${application.name} to confirm`} value={typedName} onInput={setName} />
         </>
       ) : null}
     </ConfirmDialog>
   );
 }
 
-/** What a new limit or policy would at once do to the application's data or writes. */
-function harmOf(application: Application, memory: number | undefined, policy: string | undefined): string | undefined {
-  const { name, usedBytes, limitBytes, limitState } = application;
-  const [limit, eviction] = [memory ?? limitBytes, policy ?? application.eviction];
-  const isLowered = limit < limitBytes && limit < usedBytes;
-  const isTight = limit < usedBytes || (limit <= limitBytes && limitState === 'reached');
-  if (!isLowered && !(isTight && eviction !== application.eviction)) return undefined;
-  const excess = usedBytes > limit ? `, which is ${showBytes(usedBytes - limit)} above` : ', and has reached';
-  const figures = `${name} uses ${showBytes(usedBytes)}${excess} a limit of ${showBytes(limit)}.`;
-  if (eviction === 'noeviction') return `${figures} It will refuse writes until that much is deleted.`;
-  const keys = eviction === 'volatile-lru' ? 'Keys with an expiry' : 'Keys';
-  return `${figures} ${keys} in its Redis store will be evicted for good. If that is not enough, it will refuse writes.`;
+function whyUnconfirmed(typed: string, { name }: Application): string | undefined {
+  return typed.trim() === name ? undefined : 'The name is not typed yet.';
 }
 
-export function RemoveDialog({ application: { name, usedBytes }, onDone, onClose }: ApplicationDialogProps) {
+export function RemoveDialog({ application, onDone, onClose }: ApplicationDialogProps) {
+  const { name, usedBytes } = application;
   const [typed, setTyped] = useState('');
   const connections = useReport<Connections>(`/connections?application=${name}`, REFRESH_MS).answer?.connections;
   const inRedis = useReport<Databases>('/databases', REFRESH_MS)
-    .answer?.databases.filter(({ application }) => application === name)
+    .answer?.databases.filter((one) => one.application === name)
     .reduce((sum, { keys }) => sum + keys, 0);
+  const remove = async (): Promise<string> => {
+    await call('DELETE', `/applications/${name}`);
+    return `The secrets of ${name} have ended, and the nodes delete its data.`;
+  };
   return (
     <ConfirmDialog
       title={`Remove ${name}`}
       action="Remove"
-      isReady={typed === name}
-      onConfirm={() => call<object>('DELETE', `/applications/${name}`).then(onDone)}
+      whyNot={whyUnconfirmed(typed, application)}
+      onConfirm={remove}
+      onDone={() => onDone()}
       onClose={onClose}
     >
       <p class="critical" role="status">
@@ -131,7 +151,8 @@ export function RotateDialog({ application: { name }, onDone, onClose }: Applica
       title={`Rotate ${name}`}
       action="Rotate"
       tone="primary"
-      onConfirm={() => post<object>(`/applications/${name}/rotate`).then(onDone)}
+      onConfirm={() => post(`/applications/${name}/rotate`).then(() => `${name} has a second secret.`)}
+      onDone={() => onDone(name)}
       onClose={onClose}
     >
       <p>It gets a second secret. Both work until you finish rotating.</p>
@@ -139,41 +160,24 @@ export function RotateDialog({ application: { name }, onDone, onClose }: Applica
   );
 }
 
-export function FinishRotationDialog({ application: { name }, onDone, onClose }: ApplicationDialogProps) {
-  const { answer, problem, isLoading } = useReport<ApplicationAccess>(`/applications/${name}`);
+export function FinishRotationDialog({ application, onDone, onClose }: ApplicationDialogProps) {
+  const { name } = application;
+  const report = useReport<Connections>(`/connections?application=${name}`, REFRESH_MS);
   return (
     <ConfirmDialog
       title={`Finish rotating ${name}`}
       action="Finish rotating"
-      isReady={!isLoading}
-      onConfirm={() => call<object>('POST', `/applications/${name}/rotate/finish`).then(onDone)}
+      // A leaked secret must end even if the nodes do not list its connections.
+      whyNot={report.isLoading ? whyNotKnown(report) : undefined}
+      onConfirm={() =>
+        call('POST', `/applications/${name}/rotate/finish`).then(() => `The earlier secret of ${name} has ended.`)
+      }
+      onDone={() => onDone()}
       onClose={onClose}
     >
       <p>The earlier secret ends. Programs that still use it lose their connections.</p>
       <p>The newer secret stays valid. If that one has leaked, rotate again afterwards.</p>
-      {answer && <OldConnections access={answer} />}
-      <Problem text={problem} />
+      <OldConnections application={application} report={report} />
     </ConfirmDialog>
-  );
-}
-
-interface TextInputProps {
-  readonly label: string;
-  readonly value: string;
-  readonly placeholder?: string;
-  readonly onInput: (value: string) => void;
-}
-
-function TextInput({ label, onInput, ...field }: TextInputProps) {
-  return (
-    <label class="field">
-      {label}
-      <input
-        {...field}
-        autocapitalize="none"
-        spellcheck={false}
-        onInput={(event) => onInput(event.currentTarget.value)}
-      />
-    </label>
   );
 }

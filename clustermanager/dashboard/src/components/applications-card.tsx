@@ -1,13 +1,13 @@
 import type { Activity, Application, Applications } from '../documents.js';
 import { showBytes, showRate } from '../format.js';
 import { LIMIT_TONES } from '../limits.js';
-import { useReport } from '../report.js';
+import { type Report, useReport } from '../report.js';
 import { addressOf } from '../route.js';
 import { Bar, type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
 import { Card, ReportState } from './report-card.js';
 
-interface Row extends Application {
+export interface Row extends Application {
   /** Undefined while the nodes have not reported it. */
   readonly load: Load | undefined;
 }
@@ -20,6 +20,7 @@ interface Load {
 
 const REFRESH_MS = 2000;
 const ROWS_SHOWN = 10;
+const REFUSED_LOGIN = 'authentication-failed';
 const LIMIT_TEXTS = { near: 'nearly full', reached: 'full' };
 
 export const NAME_COLUMN: Column<Application> = {
@@ -38,9 +39,11 @@ export const MEMORY_COLUMN: Column<Application> = {
   ),
 };
 
+export const CONDITION_COLUMN: Column<Row> = { label: 'Condition', cell: (row) => <Condition {...row} /> };
+
 const COLUMNS: readonly Column<Row>[] = [
   NAME_COLUMN,
-  { label: 'Condition', cell: (row) => <Condition {...row} /> },
+  CONDITION_COLUMN,
   MEMORY_COLUMN,
   { label: 'Ops / s', kind: 'number', cell: ({ load }) => (load === undefined ? '–' : showRate(load.operations)) },
   { label: 'Errors / s', kind: 'number', cell: ({ load }) => (load === undefined ? '–' : showRate(load.errors)) },
@@ -50,17 +53,9 @@ const COLUMNS: readonly Column<Row>[] = [
 export function ApplicationsCard() {
   const { answer, problem } = useReport<Applications>('/applications', REFRESH_MS);
   const activity = useReport<Activity>('/activity', REFRESH_MS);
-  const clients = activity.problem === '' ? activity.answer?.clients : undefined;
-  const rows = (answer?.applications ?? [])
-    .map(
-      (one): Row => ({
-        ...one,
-        load: clients && loadOf(clients.filter(({ application }) => application === one.name)),
-      }),
-    )
-    .sort(
-      (one, other) => urgencyOf(other) - urgencyOf(one) || (other.load?.operations ?? 0) - (one.load?.operations ?? 0),
-    );
+  const rows = rowsOf(answer, activity).sort(
+    (one, other) => urgencyOf(other) - urgencyOf(one) || (other.load?.operations ?? 0) - (one.load?.operations ?? 0),
+  );
   const all = (
     <a class="link" href={addressOf({ view: 'applications' })}>
       {rows.length > ROWS_SHOWN ? `Show all ${rows.length}` : 'Manage'}
@@ -73,6 +68,14 @@ export function ApplicationsCard() {
       <DataTable columns={COLUMNS} rows={rows.slice(0, ROWS_SHOWN)} idOf={({ name }) => name} />
     </Card>
   );
+}
+
+export function rowsOf(answer: Applications | undefined, activity: Report<Activity>): Row[] {
+  const clients = activity.problem === '' ? activity.answer?.clients : undefined;
+  return (answer?.applications ?? []).map((one) => ({
+    ...one,
+    load: clients && loadOf(clients.filter(({ application }) => application === one.name)),
+  }));
 }
 
 /** During a rotation an application has two access keys. */
@@ -88,15 +91,20 @@ function urgencyOf({ load, limitState }: Row): number {
   return (load?.errorNames.length ? 3 : 0) + [undefined, 'near', 'reached'].indexOf(limitState);
 }
 
-function Condition({ state, limitState, load }: Row) {
-  const isFailing = load !== undefined && load.errorNames.length > 0;
-  const isQuiet = load !== undefined && !isFailing && limitState === undefined && state === 'active';
+function Condition({ state, reason, limitState, load }: Row) {
+  const errors = load?.errorNames ?? [];
+  const failures = errors.filter((name) => name !== REFUSED_LOGIN);
+  const isQuiet = load !== undefined && errors.length === 0 && limitState === undefined && state === 'active';
   return (
-    <span class="chips">
-      {isFailing ? <span class="chip critical">fails with {load.errorNames.slice(0, 2).join(', ')}</span> : null}
-      {limitState && <span class={`chip ${LIMIT_TONES[limitState]}`}>{LIMIT_TEXTS[limitState]}</span>}
-      {state === 'active' ? null : <span class="chip info">{state}</span>}
-      {isQuiet ? load.operations > 0 ? <span class="chip good">serving</span> : <span class="chip">idle</span> : null}
-    </span>
+    <>
+      <span class="chips">
+        {errors.includes(REFUSED_LOGIN) ? <span class="chip critical">logins are refused</span> : null}
+        {failures.length > 0 ? <span class="chip critical">fails with {failures.slice(0, 2).join(', ')}</span> : null}
+        {limitState && <span class={`chip ${LIMIT_TONES[limitState]}`}>{LIMIT_TEXTS[limitState]}</span>}
+        {state === 'active' ? null : <span class="chip info">{state}</span>}
+        {isQuiet ? load.operations > 0 ? <span class="chip good">serving</span> : <span class="chip">idle</span> : null}
+      </span>
+      {reason && <small>{reason}</small>}
+    </>
   );
 }

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import type { Application, ApplicationAccess, Applications } from '../documents.js';
+import type { Activity, Application, Applications } from '../documents.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
 import { AccessDialog } from './application-access.js';
 import { FinishRotationDialog, RemoveDialog, RotateDialog, SettingsDialog } from './application-dialog.js';
-import { MEMORY_COLUMN, NAME_COLUMN } from './applications-card.js';
+import { CONDITION_COLUMN, MEMORY_COLUMN, NAME_COLUMN, type Row, rowsOf } from './applications-card.js';
 import { type Column, DataTable } from './data-table.js';
 import { Problem } from './problem.js';
 import { Card } from './report-card.js';
@@ -23,9 +23,9 @@ const VERBS = {
   removing: [],
 } as const;
 
-const COLUMNS: readonly Column<Application>[] = [
+const COLUMNS: readonly Column<Row>[] = [
   NAME_COLUMN,
-  { label: 'State', cell: ({ state }) => state },
+  CONDITION_COLUMN,
   MEMORY_COLUMN,
   { label: 'Eviction', cell: ({ eviction }) => eviction },
   { label: 'Databases', kind: 'number', cell: ({ databases }) => databases },
@@ -40,6 +40,7 @@ interface Wish {
 
 export function ApplicationsView() {
   const report = useReport<Applications>('/applications', REFRESH_MS);
+  const activity = useReport<Activity>('/activity', 2 * REFRESH_MS);
   const [wish, setWish] = useState<Wish>();
   const isAdmin = useIsAdmin();
   const button = (verb: Wish['verb'], name = '') => (
@@ -58,15 +59,15 @@ export function ApplicationsView() {
     kind: 'row-actions',
     cell: ({ state, name }) => VERBS[state].map((verb) => button(verb, name)),
   };
-  const onDone = ({ name, clientUrl }: Partial<ApplicationAccess>): void => {
-    setWish((last) => last && { ...last, shows: clientUrl && name });
+  const onDone = (shows?: string): void => {
+    setWish((last) => last && { ...last, shows });
     report.reload();
   };
   const onClose = (): void => setWish((last) => (last?.shows ? { verb: 'Show', name: last.shows } : undefined));
   const dialogOf = ({ verb, name }: Wish) => {
-    if (verb === 'Show') return <AccessDialog name={name} onClose={onClose} />;
-    if (verb === 'Create') return <SettingsDialog application={undefined} onDone={onDone} onClose={onClose} />;
     const application = report.answer?.applications.find((one) => one.name === name);
+    if (verb === 'Show') return <AccessDialog name={name} application={application} onClose={onClose} />;
+    if (verb === 'Create') return <SettingsDialog application={undefined} onDone={onDone} onClose={onClose} />;
     const Chosen = DIALOGS[verb];
     // Otherwise the dialog would come back with a later application of that name.
     if (application === undefined) return void setWish(undefined);
@@ -83,7 +84,7 @@ export function ApplicationsView() {
       {report.answer?.applications.length === 0 ? <p class="muted">The cluster has no application.</p> : null}
       <DataTable
         columns={isAdmin ? [...COLUMNS, actions] : COLUMNS}
-        rows={report.answer?.applications ?? []}
+        rows={rowsOf(report.answer, activity)}
         idOf={({ name }) => name}
       />
       {wish && dialogOf(wish)}

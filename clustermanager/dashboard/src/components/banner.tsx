@@ -1,25 +1,17 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
-import { call, messageOf } from '../api.js';
 import type { Cluster } from '../documents.js';
-import { showBytes, showMoment } from '../format.js';
+import { showMoment } from '../format.js';
 import { HEALTH } from '../health.js';
-import { useIsAdmin } from '../role.js';
-import { ConfirmDialog } from './confirm-dialog.js';
-import { Problem } from './problem.js';
 
-type Pending = NonNullable<Cluster['pending']>;
+const STILL_SERVES = 'Reads and writes still work, since every key has a quorum.';
 
-/** Shows the problems of the cluster, and the pending reconfiguration. */
-export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefined; readonly isUp: boolean }) {
-  if (!isUp) return <StaleNotice atMs={cluster?.atMs} />;
-  if (cluster === undefined) return null;
-  const { health, reasons, warnings, pending } = cluster;
+/** Shows the problems of the cluster. */
+export function Banner({ cluster: { health, reasons, warnings } }: { readonly cluster: Cluster }) {
   return (
     <>
       {health === 'ok' ? null : (
         <Notice kind={health === 'degraded' ? 'warning' : 'critical'} title={HEALTH[health].text}>
-          <Sentences sentences={reasons} />
+          <Sentences sentences={health === 'degraded' ? [STILL_SERVES, ...reasons] : reasons} />
         </Notice>
       )}
       {warnings.length === 0 ? null : (
@@ -27,7 +19,6 @@ export function Banner({ cluster, isUp }: { readonly cluster: Cluster | undefine
           <Sentences sentences={warnings} />
         </Notice>
       )}
-      {pending === null ? null : <Change pending={pending} />}
     </>
   );
 }
@@ -51,59 +42,6 @@ function Sentences({ sentences }: { readonly sentences: readonly string[] }) {
         <li key={sentence}>{sentence}</li>
       ))}
     </ul>
-  );
-}
-
-/** The pending reconfiguration, with its progress and buttons to pause or abort it. */
-function Change({ pending }: { readonly pending: Pending }) {
-  const { isPaused, changes, partitionsMoving, copies, copiesDone, bytesTaken } = pending;
-  const [problem, setProblem] = useState('');
-  const [isAborting, setIsAborting] = useState(false);
-  const isAdmin = useIsAdmin();
-  const ask = (verb: 'pause' | 'resume'): void => {
-    call('POST', `/topology/${verb}`).then(
-      () => setProblem(''),
-      (error: unknown) => setProblem(messageOf(error)),
-    );
-  };
-  const abort = async (): Promise<void> => {
-    await call('POST', '/topology/abort');
-  };
-  const progress =
-    copies === 0 ? 'beginning' : `${copiesDone} of ${copies} replicas are complete, ${showBytes(bytesTaken)} moved`;
-  return (
-    <section class="notice change info" aria-label="Pending change">
-      <strong>{isPaused ? 'A reconfiguration is paused' : 'A reconfiguration is in progress'}</strong>
-      <div class="notice-text">
-        {changes.join(', ')}: {partitionsMoving} partitions get another replica
-      </div>
-      {isAdmin ? (
-        <div class="actions">
-          <button type="button" onClick={() => ask(isPaused ? 'resume' : 'pause')}>
-            {isPaused ? 'Resume' : 'Pause'}
-          </button>
-          <button type="button" onClick={() => setIsAborting(true)}>
-            Abort
-          </button>
-        </div>
-      ) : null}
-      <div class="change-progress">
-        <progress max={Math.max(1, copies)} value={copiesDone} aria-label="Copies complete" />
-        <span class="number">{progress}</span>
-      </div>
-      <Problem text={problem} />
-      {isAborting ? (
-        <ConfirmDialog
-          title="Abort the reconfiguration?"
-          action="Abort the change"
-          onConfirm={abort}
-          onClose={() => setIsAborting(false)}
-        >
-          <p>{changes.join(', ')}</p>
-          <p>Who owns what stays as it was. Nodes that are joining have to start anew.</p>
-        </ConfirmDialog>
-      ) : null}
-    </section>
   );
 }
 

@@ -1,10 +1,11 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call, messageOf, withQuery } from '../api.js';
+import { call, messageOf, notApplied, withQuery } from '../api.js';
 import type { ElementPage } from '../documents.js';
 import { showExpiry, showNumberOf, showText } from '../format.js';
 import { isJsonContainer } from '../json-lines.js';
 import { useOnExpiry } from '../on-expiry.js';
 import { useRepeatablePost } from '../repeatable-call.js';
+import { withDecimalPoint } from '../typed-numbers.js';
 import type { CollectionType, Part } from '../value-types.js';
 import { PARTS, TYPE_NAMES } from '../value-types.js';
 import { ConfirmDialog } from './confirm-dialog.js';
@@ -65,12 +66,12 @@ export function CollectionElements({ type, path, version, onRead, onChanged }: C
   }, [version, cursors]);
   useOnExpiry(page?.elements.map(({ expiresAt }) => expiresAt) ?? [], EXPIRY_CHECK_MS, () => void onRead());
   const post = useRepeatablePost();
-  const send = async (before: Element | undefined, after: object | undefined): Promise<void> => {
+  const send = async (before: Element | undefined, after: object | undefined): Promise<string> => {
     const edit = { type, before: before && shownElement(type, before), after, ifUnchanged: true };
     const { applied } = await post<{ applied: boolean }>(path, edit);
     await onChanged();
-    if (!applied)
-      throw new Error(`Nothing was changed: ${conflictText(before, after)}. Cancel shows what is there now.`);
+    if (!applied) throw notApplied(`${conflictText(before, after)}. Cancel shows what is there now.`);
+    return after === undefined ? 'Removed the element.' : 'Stored the element.';
   };
   const columns: Column<Element>[] = PARTS[type].map(([part, label]) => ({
     label,
@@ -174,7 +175,7 @@ export function CollectionElements({ type, path, version, onRead, onChanged }: C
 interface ElementDialogProps {
   readonly type: CollectionType;
   readonly before: Element | undefined;
-  readonly onStore: (after: object) => Promise<void>;
+  readonly onStore: (after: object) => Promise<string>;
   readonly onClose: () => void;
 }
 
@@ -186,14 +187,16 @@ function ElementDialog({ type, before, onStore, onClose }: ElementDialogProps) {
   });
   // A new entry of a stream gets its id from the node, and has one field.
   const parts = PARTS[type === 'stream' ? 'hash' : type];
+  const score = withDecimalPoint(texts.score);
   const after = Object.fromEntries(
-    parts.map(([part]) => [part, part === 'score' ? texts.score : { value: texts[part] }]),
+    parts.map(([part]) => [part, part === 'score' ? score.value : { value: texts[part] }]),
   );
   return (
     <ConfirmDialog
       title={before === undefined ? 'Add an element' : 'Edit the element'}
       action="Store"
       tone="primary"
+      whyNot={score.problem && `Score: ${score.problem}`}
       onConfirm={() => onStore(after)}
       onClose={onClose}
     >
@@ -202,7 +205,7 @@ function ElementDialog({ type, before, onStore, onClose }: ElementDialogProps) {
           <span aria-hidden="true">{label}</span>
           <TextField
             label={label}
-            rows={part === 'value' ? 4 : 1}
+            rows={(part === 'value' && label !== 'Member') || texts[part].includes('\n') ? 4 : 1}
             value={texts[part]}
             onEdit={(text) => setTexts({ ...texts, [part]: text })}
           />
@@ -225,8 +228,8 @@ function shownElement(type: CollectionType, { field, value, score, index }: Elem
 }
 
 function conflictText(before: Element | undefined, after: object | undefined): string {
-  if (before === undefined) return 'there is such an element already';
-  return `the element has changed since it was shown${after === undefined ? '' : ', or another one has its new name'}`;
+  if (before === undefined) return 'There is such an element already';
+  return `The element has changed since it was shown${after === undefined ? '' : ', or another one has its new name'}`;
 }
 
 /** A text field would alter bytes that are no text. */

@@ -54,7 +54,7 @@ export function ConnectionsView({ application }: { readonly application?: string
   const report = useReport<Connections>(withQuery('/connections', { application }), isPaused ? undefined : REFRESH_MS);
   const all = report.answer?.connections ?? [];
   const matching = all.filter(({ clientKey, clientName, address, library }) =>
-    [clientKey, clientName, address, library].join(' ').toLowerCase().includes(search.toLowerCase()),
+    [clientKey, clientName, address, library].join(' ').toLowerCase().includes(search.trim().toLowerCase()),
   );
   const actions: Column<Connection> = {
     label: 'Actions',
@@ -72,9 +72,10 @@ export function ConnectionsView({ application }: { readonly application?: string
   };
   const facts = COLUMNS.filter(({ label }) => application === undefined || label !== 'Node');
   const columns = useIsAdmin() ? [...facts, actions] : facts;
-  const close = async ({ node, address }: Connection): Promise<void> => {
+  const close = async ({ node, address }: Connection): Promise<string> => {
     await call('DELETE', `/nodes/${node}/connections/${encodeURIComponent(address)}`);
     report.reload();
+    return `Closed the connection from ${address}.`;
   };
   const shown = matching.slice(0, SHOWN);
   return (

@@ -1,7 +1,17 @@
 import { useEffect, useState } from 'preact/hooks';
+import { Icon } from '../application/parts.js';
+
+interface CopyButtonProps {
+  readonly text: string;
+  readonly subject: string;
+  /** An icon, which stands beside a name. */
+  readonly isSmall?: boolean;
+}
+
+const ICONS: Readonly<Record<string, 'done' | 'close'>> = { Copied: 'done', 'Not copied': 'close' };
 
 /** Browsers open the clipboard only to a page on HTTPS or loopback, so elsewhere there is no button. */
-export function CopyButton({ text, subject }: { readonly text: string; readonly subject: string }) {
+export function CopyButton({ text, subject, isSmall = false }: CopyButtonProps) {
   const [label, setLabel] = useState('Copy');
   useEffect(() => setLabel('Copy'), [text]);
   if (!isSecureContext) return null;
@@ -11,8 +21,14 @@ export function CopyButton({ text, subject }: { readonly text: string; readonly 
       () => setLabel('Not copied'),
     );
   return (
-    <button type="button" aria-label={`${label} ${subject}`} onClick={copy}>
-      {label}
+    <button
+      type="button"
+      class={isSmall ? 'quiet copy' : undefined}
+      aria-label={`${label} ${subject}`}
+      title={isSmall ? `${label} ${subject}` : undefined}
+      onClick={copy}
+    >
+      {isSmall ? <Icon name={ICONS[label] ?? 'copy'} /> : label}
     </button>
   );
 }

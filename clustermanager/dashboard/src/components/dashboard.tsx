@@ -9,7 +9,7 @@ import { type Route, useRoute } from '../route.js';
 import type { Theme } from '../theme.js';
 import { ActivityView } from './activity-view.js';
 import { ApplicationsView } from './applications-view.js';
-import { Banner } from './banner.js';
+import { Banner, StaleNotice } from './banner.js';
 import { ClusterView } from './cluster-view.js';
 import { ConnectionsView } from './connections-view.js';
 import { KnownApplications } from './database-label.js';
@@ -20,6 +20,7 @@ import { NodePage } from './node-page.js';
 import { NodeColors } from './node-swatch.js';
 import { SlowView } from './slow-view.js';
 import { TopBar } from './top-bar.js';
+import { UnderWay } from './under-way.js';
 import { ViewTabs } from './view-tabs.js';
 
 const SAMPLES_MAX = 300;
@@ -93,7 +94,9 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
           />
           <main>
             {route.view === 'application' ? null : <ViewTabs view={route.view} />}
-            {route.view === 'cluster' || !isUp ? <Banner cluster={cluster} isUp={isUp} /> : null}
+            {isUp ? null : <StaleNotice atMs={cluster?.atMs} />}
+            {isUp && cluster && route.view === 'cluster' ? <Banner cluster={cluster} /> : null}
+            {cluster && <UnderWay cluster={cluster} />}
             {route.view === 'cluster' ? (
               <ClusterView {...{ cluster, isUp, nodes, ring, samples, events, theme }} />
             ) : route.view === 'application' ? (

@@ -2,6 +2,7 @@ import { byteTextOfKey } from '../byte-text.js';
 import { showName, typedName } from '../key-names.js';
 import { useCanEdit } from '../role.js';
 import { addressOf, type Route } from '../route.js';
+import { CopyName, Name } from './copy-name.js';
 import { DatabaseLabel } from './database-label.js';
 
 /** A key or a prefix, as the reports of the REST API name it. */
@@ -9,6 +10,8 @@ export interface NamedKey {
   readonly database: number;
   readonly key: string;
   readonly keyBase64?: string | undefined;
+  /** If `key` is a space: the key in it. */
+  readonly inner?: { readonly key: string; readonly keyBase64?: string | undefined } | undefined;
   readonly keyCut?: boolean | undefined;
   readonly counter?: boolean | undefined;
   readonly application?: string | undefined;
@@ -18,8 +21,8 @@ export interface NamedKey {
 
 const SHOWN_CHARACTERS_MAX = 200;
 
-export function idOfKey({ database, key, keyBase64, counter }: NamedKey): string {
-  return JSON.stringify([database, key, keyBase64, counter]);
+export function idOfKey({ database, key, keyBase64, inner, counter }: NamedKey): string {
+  return JSON.stringify([database, key, keyBase64, inner, counter]);
 }
 
 interface KeyNameProps {
@@ -32,7 +35,7 @@ interface KeyNameProps {
 /** A key as text. For those who may see values it links to the key's page, unless `to` names another. */
 export function KeyName({ named, to, isWhole = false }: KeyNameProps) {
   const canEdit = useCanEdit();
-  const { database, key, keyCut, counter, application, store } = named;
+  const { database, key, inner, keyCut, counter, application, store } = named;
   const hidden = isWhole ? 0 : hiddenLength(named);
   if (key.length === hidden)
     return (
@@ -47,13 +50,22 @@ export function KeyName({ named, to, isWhole = false }: KeyNameProps) {
         )}
       </span>
     );
-  const text = showName(byteTextOfKey(named), hidden);
+  const outer = byteTextOfKey(named).slice(hidden);
+  const stored = inner === undefined ? outer : byteTextOfKey(inner);
+  const text = showName(stored);
   const isCut = keyCut === true || text.length > SHOWN_CHARACTERS_MAX;
   const name = <code>{isCut ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}…` : text}</code>;
   const route = to ?? (canEdit ? routeToKey(named) : undefined);
   return (
     <>
       {route === undefined ? name : <a href={addressOf(route)}>{name}</a>}
+      {keyCut === true ? null : <CopyName name={stored} />}
+      {inner === undefined ? null : (
+        <span class="muted">
+          {' '}
+          in <Name name={outer} />
+        </span>
+      )}
       {counter === true ? <span class="chip">counter</span> : null}
       {store === 'main' && !isWhole ? <span class="chip">{application}'s main store</span> : null}
       {database === 0 ? null : (
@@ -71,12 +83,13 @@ function hiddenLength({ application, store }: NamedKey): number {
 }
 
 function routeToKey(named: NamedKey): Route | undefined {
-  const { application, store, storeDatabase, database, keyCut, counter } = named;
+  const { application, store, storeDatabase, database, inner, keyCut, counter } = named;
   if (keyCut === true) return undefined;
   const name = byteTextOfKey(named).slice(hiddenLength(named));
   const page =
     application === undefined || store === undefined
       ? ({ view: 'keys', database: database || undefined } as const)
       : ({ view: 'application', name: application, database: storeDatabase } as const);
+  if (inner !== undefined) return { ...page, space: name, key: byteTextOfKey(inner) };
   return counter === true ? { ...page, tab: 'counters', prefix: typedName(name) } : { ...page, key: name };
 }

@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { call, type Login as LoginAnswer, messageOf } from '../api.js';
 import { Logo } from './logo.js';
 import { Problem } from './problem.js';
@@ -15,6 +15,8 @@ export function Login({ onLogin, children }: LoginProps) {
   const [adminKey, setAdminKey] = useState('');
   const [problem, setProblem] = useState('');
   const [isBusy, setIsBusy] = useState(false);
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => field.current?.focus(), []);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     setIsBusy(true);
@@ -36,6 +38,7 @@ export function Login({ onLogin, children }: LoginProps) {
         {children}
         <label for="admin-key">Admin key, or your application's URL</label>
         <input
+          ref={field}
           id="admin-key"
           type="password"
           autocomplete="current-password"

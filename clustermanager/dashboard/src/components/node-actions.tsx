@@ -3,12 +3,13 @@ import type { NodeDocument, Preview, Ring } from '../documents.js';
 import { showBytes } from '../format.js';
 import { type Report, useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
-import { ConfirmDialog, type ConfirmDialogProps } from './confirm-dialog.js';
+import { ConfirmDialog, type ConfirmDialogProps, whyNotKnown } from './confirm-dialog.js';
 import { Problem } from './problem.js';
 
 export type ActionKind = 'kill' | 'stop' | 'leave' | 'remove' | 'replace';
 
 const RING_REFRESH_MS = 1000;
+export const PREVIEW_REFRESH_MS = 2000;
 
 interface Words {
   /** The label of the button that opens the dialog. */
@@ -102,7 +103,8 @@ function EndDialog(props: ActionDialogProps) {
   const { answer, problem, isLoading } = useReport<Ring>('/ring', RING_REFRESH_MS);
   const { lost = 0, all = 0 } = answer === undefined ? {} : quorumsLost(answer, props.node.number);
   return (
-    <NodeDialog {...props} isReady={!isLoading}>
+    // A node must be ended even if the ring is not known.
+    <NodeDialog {...props} whyNot={isLoading ? whyNotKnown({ answer, problem }) : undefined}>
       <Problem text={problem} />
       {lost === 0 ? null : (
         <p class="critical" role="alert">
@@ -130,9 +132,12 @@ function quorumsLost({ owners, nextOwners, nodes }: Ring, ending: number): { los
 }
 
 function MoveDialog(props: ActionDialogProps) {
-  const preview = useReport<Preview>(`/topology/preview?kind=${props.kind}&node=${props.node.number}`);
+  const preview = useReport<Preview>(
+    `/topology/preview?kind=${props.kind}&node=${props.node.number}`,
+    PREVIEW_REFRESH_MS,
+  );
   return (
-    <NodeDialog {...props} isReady={preview.answer !== undefined}>
+    <NodeDialog {...props} whyNot={whyNotKnown(preview)}>
       <Movement preview={preview} />
     </NodeDialog>
   );
@@ -143,13 +148,15 @@ function NodeDialog({
   node,
   children,
   ...dialog
-}: ActionDialogProps & Pick<ConfirmDialogProps, 'children'> & { readonly isReady: boolean }) {
+}: ActionDialogProps & Pick<ConfirmDialogProps, 'children' | 'whyNot'>) {
   const { question, action, path, text } = WORDS[kind];
   const name = `node ${node.number}`;
-  const act = async (): Promise<void> => {
+  const act = async (): Promise<string> => {
     const { endedAfterMs } = await call<{ endedAfterMs?: number | null }>('POST', `/nodes/${node.number}${path}`);
     if (kind === 'kill' && endedAfterMs === null)
       throw new Error(`Node ${node.number} still runs. End it on its machine.`);
+    if (endedAfterMs === undefined) return `The cluster has taken the request: ${action(name).toLowerCase()}.`;
+    return `Node ${node.number} ${endedAfterMs === null ? 'finishes its work, and then exits' : 'has ended'}.`;
   };
   return (
     <ConfirmDialog {...dialog} title={question(name)} action={action(name)} onConfirm={act}>
@@ -167,7 +174,7 @@ function NodeDialog({
 export function Movement({ preview: { answer: preview, problem } }: { readonly preview: Report<Preview> }) {
   if (problem !== '') return <Problem text={problem} />;
   if (preview === undefined) return <p class="muted">Working out what would move…</p>;
-  const { copies, bytes, replicas, replicationFactor, withoutQuorum, waits } = preview;
+  const { copies, bytes, replicas, replicationFactor, withoutQuorum, waits, awaitedNodes } = preview;
   return (
     <ul class="movement">
       <li>
@@ -176,6 +183,12 @@ export function Movement({ preview: { answer: preview, problem } }: { readonly p
           : `${copies} replicas of partitions move to other nodes, about ${showBytes(bytes)}.`}
       </li>
       {waits ? <li>Another change is under way: this one begins when that is over.</li> : null}
+      {awaitedNodes.map((number) => (
+        <li key={number} class="warning">
+          Node {number} does not answer. This change waits for it, and begins by itself if it returns within ten
+          minutes.
+        </li>
+      ))}
       {replicas < replicationFactor ? (
         <li class="warning">
           Each key has {replicas} {replicas === 1 ? 'replica' : 'replicas'} then, fewer than the {replicationFactor}{' '}

@@ -56,7 +56,13 @@ export function NodeTable({ nodes }: { readonly nodes: readonly NodeDocument[] }
           </tbody>
         </table>
       </div>
-      {wanted === undefined ? null : <ActionDialog {...wanted} onClose={() => setWanted(undefined)} />}
+      {wanted === undefined ? null : (
+        <ActionDialog
+          kind={wanted.kind}
+          node={nodes.find(({ id }) => id === wanted.node.id) ?? wanted.node}
+          onClose={() => setWanted(undefined)}
+        />
+      )}
     </section>
   );
 }

@@ -3,8 +3,8 @@ import { call } from '../api.js';
 import type { Preview } from '../documents.js';
 import { useReport } from '../report.js';
 import { useIsAdmin } from '../role.js';
-import { ConfirmDialog } from './confirm-dialog.js';
-import { Movement } from './node-actions.js';
+import { ConfirmDialog, whyNotKnown } from './confirm-dialog.js';
+import { Movement, PREVIEW_REFRESH_MS } from './node-actions.js';
 
 const EFFECTS = {
   copysets: 'makes copysets as small as possible',
@@ -32,18 +32,22 @@ export function RebalanceOffer({ reason }: { readonly reason: keyof typeof EFFEC
 }
 
 function RebalanceDialog({ reason, onClose }: { readonly reason: keyof typeof EFFECTS; readonly onClose: () => void }) {
-  const preview = useReport<Preview>('/topology/preview?kind=rebalance');
+  const preview = useReport<Preview>('/topology/preview?kind=rebalance', PREVIEW_REFRESH_MS);
   return (
     <ConfirmDialog
       title="Rebalance the cluster?"
       action="Rebalance"
       tone="primary"
-      isReady={preview.answer !== undefined}
-      onConfirm={() => call('POST', '/topology/rebalance')}
+      whyNot={whyNotKnown(preview)}
+      onConfirm={() =>
+        call('POST', '/topology/rebalance').then(() => 'The cluster has taken the request to rebalance.')
+      }
       onClose={onClose}
     >
       <p>That {EFFECTS[reason]}. Reads and writes go on meanwhile.</p>
-      {reason === 'order' && preview.problem === '' ? null : <Movement preview={preview} />}
+      {reason === 'order' && preview.problem === '' && !preview.answer?.awaitedNodes.length ? null : (
+        <Movement preview={preview} />
+      )}
     </ConfirmDialog>
   );
 }

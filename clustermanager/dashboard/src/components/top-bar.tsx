@@ -23,6 +23,12 @@ export function TopBar({ cluster, isUp, hasEpoch, theme, onTheme, onLogout }: To
     const name = cluster === undefined ? 'MemDB' : `${cluster.name} – MemDB`;
     document.title = cluster === undefined || tone === 'good' ? name : `${text}: ${name}`;
   }, [cluster?.name, text]);
+  useEffect(
+    () => () => {
+      document.title = 'MemDB';
+    },
+    [],
+  );
   return (
     <header class="top-bar">
       <a class="brand" href={addressOf({ view: 'cluster' })}>
