@@ -27,6 +27,11 @@ interface Failure {
   readonly application?: string;
 }
 
+/** The code under which the metric and the reports on clients show an error. */
+export function reportedCodeOf({ code, message }: Pick<Failure, 'code' | 'message'>): string {
+  return (code === 'memory-full' ? CODES_OF_OWN_LIMITS.get(message) : undefined) ?? code;
+}
+
 /** Operations that were answered with an error, by kind, code and outcome: `operations_failed_total`. */
 export class FailureCounts {
   readonly #telemetry: Telemetry;
@@ -52,16 +57,17 @@ export class FailureCounts {
   }
 
   /** Counts a failed operation by its error code and outcome. Opcodes that do not access client data are ignored. */
-  count(opcode: number, { code, outcome, message, application }: Failure): void {
+  count(opcode: number, failure: Failure): void {
+    const { code, outcome, application } = failure;
     const operation = operationName(opcode);
     // A read that finds a collection has its answer: MGET, an export and the key browser go on from there.
     if (operation === undefined || (code === 'wrong-type' && isRead(opcode))) return;
-    const ownLimit = code === 'memory-full' ? CODES_OF_OWN_LIMITS.get(message) : undefined;
-    this.#getOrCreateCounter(operation, ownLimit ?? code, outcome).value++;
+    const reported = reportedCodeOf(failure);
+    this.#getOrCreateCounter(operation, reported, outcome).value++;
     this.#recent[0].set(code, (this.#recent[0].get(code) ?? 0) + 1);
     if (application !== undefined) refusedRangesOf(this.#telemetry, application).value++;
     // A refused range, or a database at its own limit, does not say that this node refuses writes.
-    else if (ownLimit === undefined) this.#totalsByErrorCode.set(code, this.total(code) + 1);
+    else if (reported === code) this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }
 
   /** How many operations have failed with this code. */

@@ -13,6 +13,7 @@ import {
   stampNode,
 } from '@memdb/protocol';
 import { hasCommands, isRead } from '../model/operation-table.js';
+import { reportedCodeOf } from './failure-counts.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE, withOutcome } from './replies.js';
 import { isRoutineRefusal } from './routine-refusals.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
@@ -61,7 +62,12 @@ export function relayReply(
   else {
     if (code !== undefined) {
       const isRoutine = code === ErrorCode['clock-ahead'] && isRoutineRefusal(decodeErrorBody(bytes, view, body, end));
-      if (!isRoutine) replies.noteError(target, errorCodeName(code));
+      const isFull = code === ErrorCode['memory-full'];
+      if (!isRoutine)
+        replies.noteError(
+          target,
+          isFull ? reportedCodeOf(decodeErrorBody(bytes, view, body, end)) : errorCodeName(code),
+        );
     } else if (hasCommands(opcode))
       replies.noteCommandErrors(target, bytes, view, body + COMMANDS_REPLY_FIXED_BYTES, end);
     const at = replies.begin(target, opcode, flags, correlation, end - body);

@@ -8,6 +8,7 @@ export interface KeyListener {
 }
 
 const RETRY_MS = 2000;
+const POLL_MS = 1000;
 /** A watch sends something every ten seconds. A manager that hangs closes no connection. */
 const SILENCE_MS = 14_000;
 /** Minimum time between two updates of a key that changes constantly. */
@@ -47,6 +48,18 @@ export function followKey(key: string, listener: KeyListener): () => void {
   return () => {
     document.removeEventListener('visibilitychange', onVisibility);
     stopper.abort();
+  };
+}
+
+/** For a key that `/v1/watch` does not reach. */
+export function pollKey(listener: KeyListener): () => void {
+  let isOver = false;
+  const poll = async (): Promise<void> => {
+    for (await pause(POLL_MS); !isOver; await pause(POLL_MS)) if (!document.hidden) await listener.onChange();
+  };
+  void poll();
+  return () => {
+    isOver = true;
   };
 }
 

@@ -29,6 +29,7 @@ const LABELS: Readonly<Record<string, string>> = {
   query: 'reads of atomic databases, collections',
   execute: 'writes to atomic databases, collections',
   spaceQuery: 'reads of spaces',
+  spacePinned: 'reads of spaces, from one moment',
   spaceExecute: 'writes to spaces',
   resolve: 'check an outcome',
   counterAdd: 'add to a counter',

@@ -77,8 +77,7 @@ export class Rates {
       for (const [name, value] of Object.entries(metrics.counters)) {
         const before = last.metrics.counters[name] ?? 0;
         const rate = (value < before ? value : value - before) / seconds;
-        // The metric tells apart the limits of which programs, and the other reports, get one code.
-        const code = FAILURE_METRIC_PATTERN.exec(name)?.[1]?.replace(/^(application|database)-full$/, 'memory-full');
+        const code = FAILURE_METRIC_PATTERN.exec(name)?.[1];
         if (code !== undefined && rate > 0) failures[code] = (failures[code] ?? 0) + rate;
         const kind = OPERATION_METRIC_PATTERN.exec(name)?.[1];
         if (kind === undefined) continue;

@@ -308,7 +308,7 @@ inBrowser(
     // The page has only the operations of the last seconds.
     while (!((await failing.isVisible()) && (await busy.isVisible())))
       await Promise.allSettled([full.db.set('more', 'x'.repeat(2 ** 17)), shop.db.getMany(['a', 'b', 'c'])]);
-    t.regex(await rows.first().innerText(), /^full\s+fails with [\w-]+\s+full\s+1\.\d MiB of 1\.0 MiB/);
+    t.regex(await rows.first().innerText(), /^full\s+fails with application-full\s+full\s+1\.\d MiB of 1\.0 MiB/);
     t.regex(
       await page.getByRole('region', { name: 'Cluster', exact: true }).innerText(),
       /^Health\s.*3 of 3 nodes are up\s+Fullness\s+\d+\.\d %/s,
@@ -316,7 +316,7 @@ inBrowser(
     const failed = page.locator('.tile', { hasText: 'Failed / s' });
     while (!/-full/.test(await failed.innerText()))
       await Promise.allSettled([full.db.set('more', 'x'.repeat(2 ** 17))]);
-    t.regex(await failed.innerText(), /\smemory-full$/, 'as in the row');
+    t.regex(await failed.innerText(), /\sapplication-full$/, 'as in the row');
     await page.getByRole('img', { name: /^data \d.*iB, in all \d.*iB$/ }).waitFor();
     t.deepEqual((await page.locator('main h2').allTextContents()).slice(0, 2), ['Applications', 'Memory of all nodes']);
 

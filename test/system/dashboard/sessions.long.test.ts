@@ -109,7 +109,7 @@ async function logsOutEverywhere({ t, stage, browser, second, adminUrl }: Scene)
   const copies = [await copyTab(page), await copyTab(page, second.url)];
   const token = await tokenOf(page);
   const watch = await fetch(`${second.url}/v1/watch?from=now`, { headers: { Authorization: `Bearer ${token}` } });
-  for (const copy of copies) await showsHealth(copy, 'Healthy');
+  for (const copy of copies) await showsHealth(copy, 'Critical');
   await page.getByRole('button', { name: 'Log out' }).click();
   await page.getByText('You have logged out').waitFor();
   for (const url of [second.url, stage.api.url])

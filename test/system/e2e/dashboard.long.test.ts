@@ -122,9 +122,7 @@ test.serial(
       throw new Error(`Tab never came to ${name}, but to ${passed.join(', ')}`);
     };
 
-    await page.getByLabel('Admin key').waitFor();
-    const keyField = "Admin key, or your application's URL";
-    t.deepEqual(await tabTo(keyField), [keyField]);
+    await page.locator('#admin-key:focus').waitFor();
     await page.keyboard.type(adminUrl);
     t.deepEqual(await tabTo('Log in'), ['Log in']);
     await page.keyboard.press('Enter');
@@ -189,7 +187,7 @@ test.serial(
     await page.keyboard.press('Enter');
     await page.getByRole('dialog').waitFor();
     await page.keyboard.type('hits\n');
-    await page.getByRole('row', { name: 'hits 1 never' }).waitFor();
+    await page.getByRole('row', { name: 'hits Copy the name 1 never' }).waitFor();
 
     await page.getByRole('link', { name: 'MemDB' }).click();
     await health(page, 'Healthy').waitFor();

@@ -1,6 +1,6 @@
 import { base64urlOf, type QueryOptions, withQuery } from '../api.js';
 import type { Application } from '../documents.js';
-import { followKey, type KeyListener } from '../follow-key.js';
+import { followKey, type KeyListener, pollKey } from '../follow-key.js';
 import { showName } from '../key-names.js';
 import { addressOf } from '../route.js';
 
@@ -66,7 +66,7 @@ export function addressIn({ application, database, space }: Store, key?: string)
   return addressOf({ ...page, database, space, key });
 }
 
-/** Watches know only stored keys, and an atomic database or a space is stored as one. Returns a function that stops it. */
+/** A watch reports a space as one key, and nothing of an atomic database. Returns a function that stops it. */
 export function followInStore(
   { application, database, space }: Store,
   name: string,
@@ -74,7 +74,7 @@ export function followInStore(
 ): () => void {
   if (database === undefined) return followKey(encoded((application?.keyPrefix ?? '') + (space ?? name)), listener);
   const number = (application?.firstDatabase ?? 0) + database;
-  return followKey(encoded(`\xffdb${String.fromCharCode(number)}${number < 16 ? name : ''}`), listener);
+  return number < 16 ? followKey(encoded(`\xffdb${String.fromCharCode(number)}${name}`), listener) : pollKey(listener);
 }
 
 function pathIn(store: Store, path: string): string {
