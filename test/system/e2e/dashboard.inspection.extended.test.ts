@@ -111,7 +111,11 @@ test.serial(
       await redis.ask(`GET user:${MARKUP}`);
       await tab(page, name);
       await shows(t, page, text);
-      t.deepEqual(await page.locator('main button:not(.copy)').allTextContents(), name === 'Memory' ? ['Show'] : [], name);
+      t.deepEqual(
+        await page.locator('main button:not(.copy)').allTextContents(),
+        name === 'Memory' ? ['Show'] : [],
+        name,
+      );
       t.is(await page.getByRole('alert').count(), 0);
     }
     t.is(await page.getByRole('link', { name: 'Keys' }).count(), 0);
