@@ -214,7 +214,7 @@ test('expiresAt must be a Date after 1970, and cannot be combined with ttlMs', a
     const single = [await fake.failure(db.set('a', 'x', options)), await fake.failure(db.cas('a', 'x', 'y', options))];
     for (const refused of [...single, error]) {
       t.like(refused, { code: 'bad-request', outcome: 'not-applied' });
-      t.regex(refused?.message ?? '', /expiresAt must be a Date after 1970|give one of them/);
+      t.regex(refused?.message ?? '', /expiresAt must be a Date or a Temporal.Instant after 1970|give one of them/);
     }
   }
   t.is(fake.cluster.requests.length, 0);

@@ -33,6 +33,15 @@ test('connecting to a closed port fails as unavailable and not-applied, with the
   t.regex(error.message, /127\.0\.0\.1:1.*ECONNREFUSED/);
 });
 
+test('an address or a TLS option that Node.js refuses fails the connection at once', async (t) => {
+  const url = urlOf(await startServers(t, 1));
+  const patient = { connectTimeoutMs: 600_000 };
+  for (const tls of [{ servername: 5 }, { minVersion: 'none' }, { checkServerIdentity: 5 }])
+    await t.throwsAsync(connect(url, { ...patient, tls: tls as never }), { code: 'bad-request' });
+  const seeds = [{ host: '127.0.0.1', port: 70_000 }];
+  await t.throwsAsync(connect({ ...patient, seeds, key: FAKE_KEY }), { code: 'bad-request' });
+});
+
 test('an invalid URL or option is refused before anything is dialled', async (t) => {
   const cluster = await startServers(t, 1);
   const url = urlOf(cluster);

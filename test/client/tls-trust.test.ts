@@ -46,6 +46,16 @@ test.serial('a client runs its operations against three nodes over TLS', async (
   await db.close();
 });
 
+test.serial('an IP address as the expected name is verified, and not sent', async (t) => {
+  const certified = await certificates(t);
+  if (certified === undefined) return;
+  const { authority, transport } = certified;
+  const url = urlOf(await startServers(t, 1, transport(await authority.issue('node'))));
+  const connectTo = (servername: string) => connect(url, { ...LONG_TIMEOUTS, tls: { ca: authority.cert, servername } });
+  await (await connectTo('127.0.0.1')).close();
+  await t.throwsAsync(connectTo('127.0.0.2'), { code: 'tls-failed' });
+});
+
 test.serial('the CA file that a URL names is read again for new connections', async (t) => {
   const certified = await certificates(t);
   const other = await TlsAuthority.make('other');

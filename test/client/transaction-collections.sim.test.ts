@@ -1,6 +1,16 @@
 import type { Keyspace, MemDbError, PendingSum, Transaction } from '@memdb/client';
 import test from 'ava';
-import { all, clientOn, commandIn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+import {
+  all,
+  asOtherTask,
+  clientOn,
+  commandIn,
+  cutOff,
+  failureOf,
+  pass,
+  proposerOf,
+  withClient,
+} from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 type Handles = Pick<Keyspace | Transaction, 'hash' | 'setOf' | 'sortedSet' | 'list'>;
@@ -96,8 +106,8 @@ for (const store of [16, SPACE]) {
       let runs = 0;
       const taken = await shop.transaction(async (tx) => {
         const [cart, job] = await Promise.all([tx.hash('h').getAll(), tx.list('l').popFirst()]);
-        if (++runs === 1) await shop.hash('h').set('c', '3');
-        if (runs === 2) await shop.list('l').pushFirst('first');
+        if (++runs === 1) await asOtherTask(() => shop.hash('h').set('c', '3'));
+        if (runs === 2) await asOtherTask(() => shop.list('l').pushFirst('first'));
         tx.hash('h').clear();
         return [cart.size, job, runs];
       });
@@ -192,7 +202,7 @@ for (const store of [16, SPACE]) {
         await tx.get('guard');
         adds.push(tx.add('a', 5));
         t.throws(() => adds.at(-1)?.sum, { code: 'bad-request', message: /only after its commit/ });
-        if (adds.length === 1) return shop.set('guard', 'changed');
+        if (adds.length === 1) return asOtherTask(() => shop.set('guard', 'changed'));
         tx.list('l').pushLast('x');
         adds.push(tx.add('big', -(2n ** 63n)), tx.add('a', 2));
         tx.set('a', '100');

@@ -1,6 +1,6 @@
 import type { MemDbError, Transaction } from '@memdb/client';
 import test from 'ava';
-import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+import { asOtherTask, clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 async function move(tx: Transaction, from: string, to: string): Promise<void> {
@@ -39,7 +39,7 @@ for (const store of [16, SPACE]) {
       let runs = 0;
       const result = await bank.transaction(async (tx) => {
         const a = await tx.get('a');
-        if (++runs < 3) await bank.transaction((other) => move(other, 'a', 'b'));
+        if (++runs < 3) await asOtherTask(() => bank.transaction((other) => move(other, 'a', 'b')));
         const [b, c] = [tx.get('b'), tx.get('c')];
         seen.push([a, await (runs === 1 ? b.catch(() => 'swallowed') : b)]);
         return runs === 1 ? 'wrong' : [await c, runs];
@@ -86,7 +86,7 @@ for (const store of [16, SPACE]) {
       const doomed = async (tx: Transaction): Promise<void> => {
         startsMs.push(world.nowMs);
         await move(tx, 'a', 'b');
-        await bank.set('a', '0');
+        await asOtherTask(() => bank.set('a', '0'));
       };
       t.regex(await failureOf(bank.transaction(doomed, { timeoutMs: 600 })), /^timeout not-applied.*600 ms.*\d+ times/);
       t.true(world.nowMs - startsMs[0] < 620);
@@ -130,7 +130,7 @@ for (const store of [16, SPACE]) {
       runs = 0;
       await bank.transaction(async (tx) => {
         await counted(tx);
-        if (runs < 3) await bank.transaction((inner) => move(inner, 'a', 'b'));
+        if (runs < 3) await asOtherTask(() => bank.transaction((inner) => move(inner, 'a', 'b')));
       });
       t.is(await bank.get('b'), '103');
     }));
@@ -178,7 +178,7 @@ for (const store of [16, SPACE]) {
         let runs = 0;
         return bank.transaction(async (tx) => {
           for (const row of rows) await tx.get(row);
-          if (++runs === 1) await bank.set(rows[0], key).then(change);
+          if (++runs === 1) await asOtherTask(() => bank.set(rows[0], key).then(change));
           return [await tx.get(key), runs];
         });
       };

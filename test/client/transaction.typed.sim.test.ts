@@ -1,5 +1,6 @@
 import type { Transaction } from '@memdb/client';
 import { z } from 'zod';
+import { asOtherTask } from './support/client-stage.js';
 import { staged } from './support/staged.js';
 
 const Plan = z.object({ name: z.string(), price: z.number().transform((euros) => euros * 100) });
@@ -87,7 +88,7 @@ staged('a conflict leaves no read of a transaction with an unhandled rejection',
     let runs = 0;
     await db.atomic().transaction(async (tx) => {
       await tx.get('guard');
-      if (runs++ === 0) await db.atomic().set('guard', name);
+      if (runs++ === 0) await asOtherTask(() => db.atomic().set('guard', name));
       for (const reading of [tx.get('other'), read(tx)]) await reading;
     });
     t.is(runs, 2, name);

@@ -1,15 +1,18 @@
 import { isDate } from 'node:util/types';
+import type { Instant } from './options.js';
 import { badArgument } from './request/failures.js';
 import { DIGITS_MAX, decodeParts, encodePart, type KeyPart, SEPARATOR } from './request/part-text.js';
+import { isInstant } from './request/time.js';
 
 export type { KeyPart };
 
 /**
- * Makes a key of strings, integers and dates. Such keys sort as their parts do, and no part can reach into another.
+ * Makes a key of strings, integers and dates. Such keys sort as their parts do, and no part can reach into another. A
+ * `Temporal.Instant` counts as the `Date` of its millisecond.
  *
  * @example await db.set(keyOf('order', customer, 42), 'paid');
  */
-export function keyOf(...parts: readonly KeyPart[]): string {
+export function keyOf(...parts: readonly (KeyPart | Instant)[]): string {
   if (parts.length === 0) throw badArgument("a key has at least one part, as in keyOf('user', 7).");
   return parts.map(checkedText).join(SEPARATOR);
 }
@@ -19,7 +22,7 @@ export function keyOf(...parts: readonly KeyPart[]): string {
  *
  * @example for await (const { value } of db.range({ prefix: prefixOf('order', customer) })) …
  */
-export function prefixOf(...parts: readonly KeyPart[]): string {
+export function prefixOf(...parts: readonly (KeyPart | Instant)[]): string {
   return keyOf(...parts) + SEPARATOR;
 }
 
@@ -36,11 +39,14 @@ export function partsOf(key: string): KeyPart[] {
   return parts;
 }
 
-function checkedText(part: KeyPart): string {
+function checkedText(given: KeyPart | Instant): string {
+  const part = isInstant(given) ? new Date(given.epochMilliseconds) : given;
   if (Array.isArray(part)) throw badArgument('the parts of a key are arguments of their own: write keyOf(...parts).');
   if (typeof part !== 'string' && typeof part !== 'bigint' && !Number.isSafeInteger(part) && !isDate(part)) {
     const given = typeof part === 'number' || part === null ? part : typeof part;
-    throw badArgument(`a part of a key is a string, a safe integer, a bigint or a Date, not ${given}.`);
+    throw badArgument(
+      `a part of a key is a string, a safe integer, a bigint, a Date or a Temporal.Instant, not ${given}.`,
+    );
   }
   const text = encodePart(part);
   if (text !== undefined) return text;

@@ -7,13 +7,28 @@ export type Value = string | Uint8Array;
 /** How many replicas an operation waits for: one, a majority (the default) or all. `serial` is linearizable. */
 export type ConsistencyLevel = 'one' | 'quorum' | 'all' | 'serial';
 
+/** A `Temporal.Instant`. It counts in whole milliseconds, as a `Date` does. */
+export interface Instant {
+  readonly epochMilliseconds: number;
+  readonly [Symbol.toStringTag]: 'Temporal.Instant';
+}
+
+/** A `Temporal.Duration` without weeks, months and years. A day counts as 24 hours. */
+export interface Duration {
+  readonly years: number;
+  readonly months: number;
+  readonly weeks: number;
+  total(unit: 'milliseconds'): number;
+  readonly [Symbol.toStringTag]: 'Temporal.Duration';
+}
+
 /** TLS settings for the `tls` option. Other properties are passed on to `node:tls`. */
 export interface TlsOptions {
   /** PEM certificates of the authorities that sign the nodes' certificates. Default: those that Node.js trusts. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
   /** Path of a PEM file of trusted authorities, instead of `ca`. It is reread for each connection, to allow renewal. */
   readonly caFile?: string | undefined;
-  /** The name to expect in the certificate, if it differs from the host that is dialled. */
+  /** The host name or IP address to expect in the certificate, if it differs from the host that is dialled. */
   readonly servername?: string | undefined;
   /** False accepts any certificate. Use that for experiments only. */
   readonly rejectUnauthorized?: boolean | undefined;
@@ -27,7 +42,7 @@ export interface ClientOptions {
    * A slow read may begin anew at another replica, so give it twice the time that it needs. A node allows at most
    * thirty times its `limits.request_timeout`, which makes a minute by default.
    */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | Duration;
   /** The default consistency of operations, except adds to counters. Default `quorum`. */
   readonly consistency?: ConsistencyLevel;
   /**
@@ -41,7 +56,7 @@ export interface ClientOptions {
    */
   readonly keyPrefix?: string | undefined;
   /** Milliseconds that `connect` waits for a node to answer. Default 5,000. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | Duration;
   /** Ends the wait of `connect` with the error `aborted`. It does not close a client that is connected. */
   readonly signal?: AbortSignal;
   /**
@@ -70,7 +85,7 @@ export interface ClientOptions {
    * Milliseconds after which the client leaves a node that owes an answer and says nothing, 6 to 60,000. Default 60. Raise it for
    * machines that pause.
    */
-  readonly silentAfterMs?: number;
+  readonly silentAfterMs?: number | Duration;
   /** Another client's `session.token`. This client's writes are then ordered after all that the other had seen. */
   readonly token?: number | string;
   /** True to use TLS, or TLS settings such as the certificates to trust. Default: as in the URL, else plain TCP. */
@@ -96,7 +111,7 @@ export interface ConnectOptions extends ClientOptions {
  */
 export interface OperationOptions {
   /** Milliseconds this operation may take, retries included. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | Duration;
   /** Makes the operation fail with `aborted`. A write that was already sent may still be applied; see `outcome`. */
   readonly signal?: AbortSignal;
 }
@@ -146,9 +161,9 @@ export interface CounterOptions extends OperationOptions {
   /** The default consistency of the handle's calls. With `one` its adds need no majority, and return no value. */
   readonly consistency?: ConsistencyLevel | undefined;
   /** Each add counts for this many milliseconds, rounded up by at most a sixteenth or a second. */
-  readonly ttlMs?: number | undefined;
+  readonly ttlMs?: number | Duration | undefined;
   /** Each add counts until this time. A counter takes 1,024 different times, and 256 at consistency `one`. */
-  readonly expiresAt?: Date | undefined;
+  readonly expiresAt?: Date | Instant | undefined;
 }
 
 export interface WatchOptions {
@@ -174,7 +189,7 @@ export interface WatchOptions {
   /** With false, the client's later calls do not wait for a watch from `'now'`. That suits a server whose other calls are unrelated. */
   readonly holdCalls?: boolean | undefined;
   /** The watch fails when no node has answered for this many milliseconds. Default: it retries forever. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | Duration | undefined;
   /** Ends the watch with the error `aborted`. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -184,16 +199,16 @@ export interface SetOptions extends WriteOptions {
    * Milliseconds until the value expires, 1 to 315,360,000,000 (10 years), measured by the clocks of a majority of the
    * nodes. Without it the value never expires, even if it replaces one that would have.
    */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | Duration;
   /** When the value expires, instead of `ttlMs`: any time after 1970. A time in the past expires it at once, but Unix seconds taken for milliseconds are refused. */
-  readonly expiresAt?: Date | undefined;
+  readonly expiresAt?: Date | Instant | undefined;
 }
 
 export interface CasOptions extends OperationOptions {
   /** Milliseconds until the new value expires, as for `set`. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | Duration;
   /** When the new value expires, as for `set`. */
-  readonly expiresAt?: Date | undefined;
+  readonly expiresAt?: Date | Instant | undefined;
 }
 
 export interface QuorumGetOptions extends OperationOptions {
@@ -206,9 +221,9 @@ export interface LockOptions {
    * For how many milliseconds the lock stays with a holder that has stopped renewing it, 100 to a billion. Default
    * 10,000. It should be at least 2,000, so that a renewal can get past a node that hangs.
    */
-  readonly leaseMs?: number | undefined;
+  readonly leaseMs?: number | Duration | undefined;
   /** The call fails with `timeout` when it has waited for this many milliseconds. Default: it waits for ever. */
-  readonly timeoutMs?: number | undefined;
+  readonly timeoutMs?: number | Duration | undefined;
   /** Ends the wait with the error `aborted`. It does not release a lock that is held. */
   readonly signal?: AbortSignal | undefined;
 }

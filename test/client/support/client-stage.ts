@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { type Client, type CreateClientOptions, MemDbError } from '@memdb/client';
 import { byteText, databaseKeyPrefix, textBytes } from '@memdb/protocol';
 import { libraryClient } from '../../harness/simulator/actors/connections.js';
@@ -66,3 +67,6 @@ export async function commandIn(db: Client, database: number, ...words: string[]
   const { replies } = await db.relayCommands(databaseKeyPrefix(database), [words.map(textBytes)], true);
   return byteText(replies[0]);
 }
+
+/** Runs `work` as another task of the program would, although a transaction's function calls it. */
+export const asOtherTask: <Result>(work: () => Result) => Result = AsyncLocalStorage.snapshot();

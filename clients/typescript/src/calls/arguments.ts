@@ -1,4 +1,4 @@
-import { isDate, isPromise } from 'node:util/types';
+import { isPromise } from 'node:util/types';
 import {
   ALL_REPLIES,
   briefCopy,
@@ -12,12 +12,27 @@ import type { Key, Value, WatchOptions } from '../options.js';
 import { badArgument, keyLengthError, shownArgument, valueTooLarge } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import { byteLength, bytesOf, isBytes, ownBytesOf } from '../request/text.js';
+import { tagOf } from '../request/time.js';
 
 /** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
 export function typeErrorOf(content: unknown): MemDbError | undefined {
   if (typeof content === 'string' || isBytes(content)) return undefined;
   const type = content === null ? 'null' : typeof content;
   return badArgument(`keys and values are strings or Uint8Arrays, not ${type}.${adviceForContent(content)}`);
+}
+
+/**
+ * Throws MemDbError for a name that is of a wrong type or has half of a surrogate pair. UTF-8 has one
+ * character for all those halves, so different names would become one. Hot path.
+ */
+export function checkedName<Name extends Key>(name: Name): Name {
+  if (typeof name === 'string' ? name.isWellFormed() : isBytes(name)) return name;
+  throw (
+    typeErrorOf(name) ??
+    badArgument(
+      `${shownArgument(name.slice(0, 100))} has half of a surrogate pair, as if it was cut inside an emoji. A name cannot have that: cut at whole characters, or call toWellFormed().`,
+    )
+  );
 }
 
 function adviceForContent(content: unknown): string {
@@ -50,10 +65,18 @@ export function ownValue(value: Value): Value {
   return typeof value === 'string' ? value : briefCopy(value, 0, value.length);
 }
 
+/**
+ * Like `ownValue`, for a value to compare with. Half of a surrogate pair is stored as U+FFFD, so text that has one equals no value
+ * that a read can return. It gets a byte that no text has.
+ */
+export function comparedValue(value: Value): Value {
+  const own = ownValue(value);
+  return typeof own === 'string' && !own.isWellFormed() ? Buffer.concat([Uint8Array.of(0xff), bytesOf(own)]) : own;
+}
+
 /** Like `ownValue`, for a key. Reads and deletions allow longer ones, which older nodes may have stored. Hot path. */
 export function ownKey(name: Key, isStored = true): Key {
-  const problem = typeErrorOf(name);
-  if (problem !== undefined) throw problem;
+  checkedName(name);
   // A character takes at most three bytes, so short text need not be measured.
   const length = 3 * name.length <= KEY_BYTES_HARD_MAX ? name.length : byteLength(name);
   if (!isValidKeyLength(length, isStored)) throw keyLengthError(length);
@@ -62,9 +85,7 @@ export function ownKey(name: Key, isStored = true): Key {
 
 /** Converts the key of a serial operation to bytes, without copying a byte array. Throws MemDbError if it is invalid. */
 export function checkedKeyBytes(name: Key): Uint8Array {
-  const problem = typeErrorOf(name);
-  if (problem !== undefined) throw problem;
-  const key = bytesOf(name);
+  const key = bytesOf(checkedName(name));
   if (!isValidKeyLength(key.length)) throw keyLengthError(key.length);
   return key;
 }
@@ -93,8 +114,7 @@ export function encodeRequiredReplies(replies: 'quorum' | 'all' | number): numbe
 
 /** Validates a key prefix or counter name and returns a copy of its bytes. Throws MemDbError if it is invalid. */
 export function checkedPrefixBytes(prefix: Key): Uint8Array {
-  const problem = typeErrorOf(prefix);
-  if (problem !== undefined) throw problem;
+  checkedName(prefix);
   const mayBeLong = 3 * prefix.length > KEY_BYTES_HARD_MAX;
   if (mayBeLong && byteLength(prefix) > KEY_BYTES_HARD_MAX) throw keyLengthError(byteLength(prefix));
   return ownBytesOf(prefix);
@@ -140,9 +160,9 @@ export function checkComparison(comparison: object): void {
       throw badArgument(`${usage}, and a comparison has no ${name}.`);
 }
 
+/** A `Date`, a promise, a `Temporal` value and all other objects of the platform have a tag of their own. Hot path. */
 function hasNamedFields(given: unknown): boolean {
-  if (typeof given !== 'object' || given === null) return false;
-  return !(Symbol.iterator in given || isDate(given) || isPromise(given));
+  return tagOf(given) === '[object Object]' && !(Symbol.iterator in (given as object));
 }
 
 /** Returns the options, to be taken apart or copied. Throws MemDbError if they are something else, such as a number. */

@@ -1,5 +1,5 @@
 import { nearest } from '@memdb/protocol';
-import type { ClientOptions, ConnectOptions, ConsistencyLevel, OperationOptions } from '../options.js';
+import type { ClientOptions, ConnectOptions, ConsistencyLevel, LockOptions, OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { checkedOptions } from './arguments.js';
 
@@ -107,7 +107,7 @@ export function checkOptions(call: CallKind, options: object | undefined): void 
 
 /** The options of a call, with the `timeoutMs` and `signal` of its handle unless it has its own. */
 export function withLimitsOf<Options extends object | undefined>(
-  handle: { readonly timeoutMs?: number | undefined; readonly signal?: AbortSignal | undefined } | undefined,
+  handle: Pick<LockOptions, 'timeoutMs' | 'signal'> | undefined,
   options: Options,
 ): Options {
   if (handle?.timeoutMs === undefined && handle?.signal === undefined) return options;

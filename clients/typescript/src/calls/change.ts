@@ -1,4 +1,3 @@
-import { isDate } from 'node:util/types';
 import {
   type ChangeCondition,
   type ChangeEffect,
@@ -10,12 +9,13 @@ import {
   Opcode,
   type WireStamp,
 } from '@memdb/protocol';
-import type { Key, Value } from '../options.js';
+import type { Duration, Instant, Key, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { type Lifetime, SerialKeyRequest } from '../request/key-requests.js';
 import type { ReadBody, Request } from '../request/request.js';
 import { textOf } from '../request/text.js';
-import { checkedBytes, otherFieldsOf, ownKeyBytes, ownValue } from './arguments.js';
+import { epochMsOf } from '../request/time.js';
+import { checkedBytes, comparedValue, otherFieldsOf, ownKeyBytes, ownValue } from './arguments.js';
 import { checkExpiryMs, checkTtlMs } from './settings.js';
 
 /** An atomic, conditional update of one key; see `db.change`. */
@@ -43,8 +43,8 @@ export interface Change {
   readonly expiry?:
     | 'keep'
     | 'never'
-    | { readonly ttlMs: number; readonly unlessSet?: boolean }
-    | { readonly at: Date; readonly unlessSet?: boolean };
+    | { readonly ttlMs: number | Duration; readonly unlessSet?: boolean }
+    | { readonly at: Date | Instant; readonly unlessSet?: boolean };
 }
 
 /** The result of `db.change`. */
@@ -122,7 +122,7 @@ export function casRequest<Result>(
     value,
     lifetime,
     read,
-    expected === undefined ? undefined : ownValue(expected),
+    expected === undefined ? undefined : comparedValue(expected),
   );
 }
 
@@ -162,8 +162,8 @@ function conditionOf(condition: Change['if']): ChangeCondition {
   if (condition === undefined) return { kind: 'none' };
   if (condition === 'absent' || condition === 'present') return { kind: condition };
   if (typeof condition === 'object' && condition !== null) {
-    if ('value' in condition) return { kind: 'value', value: checkedBytes(condition.value) };
-    if ('not' in condition) return { kind: 'otherValue', value: checkedBytes(condition.not) };
+    if ('value' in condition) return { kind: 'value', value: checkedBytes(comparedValue(condition.value)) };
+    if ('not' in condition) return { kind: 'otherValue', value: checkedBytes(comparedValue(condition.not)) };
     if (typeof condition.stamp?.counter === 'number' && typeof condition.stamp.node === 'number')
       return { kind: 'stamp', stamp: condition.stamp };
   }
@@ -201,7 +201,7 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
     if (typeof unlessSet !== 'boolean') throw badArgument('unlessSet is true or false.');
     // The node that receives the change turns the time to live into an absolute expiry.
     if ('ttlMs' in expiry && expiry.ttlMs !== undefined) return { kind: 'at', ms: 0, unlessSet };
-    const ms = 'at' in expiry && isDate(expiry.at) ? expiry.at.getTime() : Number.NaN;
+    const ms = 'at' in expiry ? epochMsOf(expiry.at) : Number.NaN;
     if (ms > 0) return { kind: 'at', ms: checkExpiryMs(ms), unlessSet };
   }
   throw badArgument(`expiry is 'keep', 'never', { ttlMs } or { at: date }, not ${JSON.stringify(expiry)}.`);

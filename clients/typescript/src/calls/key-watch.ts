@@ -140,6 +140,10 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     return ITERATION_DONE;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

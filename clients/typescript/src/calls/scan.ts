@@ -40,6 +40,10 @@ export class Scan<Item, Place> implements AsyncIterableIterator<Item, undefined>
     return ITERATION_DONE;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

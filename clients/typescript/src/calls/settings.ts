@@ -1,4 +1,3 @@
-import { isDate } from 'node:util/types';
 import {
   Consistency,
   FEATURES_KNOWN,
@@ -12,9 +11,18 @@ import {
 } from '@memdb/protocol';
 import { IN_FLIGHT_MAX } from '../connection/pending-replies.js';
 import { parseToken } from '../connection/session.js';
-import type { ClientOptions, ConnectOptions, ConsistencyLevel, CounterOptions, Settings } from '../options.js';
+import type {
+  ClientOptions,
+  ConnectOptions,
+  ConsistencyLevel,
+  CounterOptions,
+  Duration,
+  Settings,
+} from '../options.js';
 import type { Address } from '../ports.js';
 import { badArgument, shownArgument } from '../request/failures.js';
+import { epochMsOf, lengthMsOf } from '../request/time.js';
+import { checkedName } from './arguments.js';
 import { checkOptions } from './call-options.js';
 
 const URL_SYNTAX = 'memdb://KEYID:SECRET@host:port';
@@ -51,10 +59,10 @@ export function settingsOf(options: ClientOptions): Settings {
   return {
     features: FEATURES_KNOWN | (options.inspects === true ? Feature.inspects : 0),
     zone,
-    keyPrefix,
-    timeoutMs: integerOptionInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),
+    keyPrefix: checkedName(keyPrefix),
+    timeoutMs: millisecondsInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),
     consistency,
-    connectTimeoutMs: integerOptionInRange(
+    connectTimeoutMs: millisecondsInRange(
       'connectTimeoutMs',
       options.connectTimeoutMs,
       DEFAULT_CONNECT_TIMEOUT_MS,
@@ -79,7 +87,7 @@ export function settingsOf(options: ClientOptions): Settings {
     ),
     repeatWrites,
     waitForMajority,
-    silentAfterMs: integerOptionInRange('silentAfterMs', options.silentAfterMs, DEFAULT_SILENT_AFTER_MS, 6, 60_000),
+    silentAfterMs: millisecondsInRange('silentAfterMs', options.silentAfterMs, DEFAULT_SILENT_AFTER_MS, 6, 60_000),
     token,
   };
 }
@@ -117,7 +125,7 @@ export function seedsOf(options: ConnectOptions): Address[] {
   if (options.seeds.length === 0) throw badArgument('seeds must name at least one node, host:port.');
   return options.seeds.map((seed) => {
     if (typeof seed === 'string') return parseSeed(seed);
-    if (typeof seed?.host === 'string' && Number.isInteger(seed.port)) return seed;
+    if (typeof seed?.host === 'string' && Number.isInteger(seed.port)) return { host: seed.host, port: seed.port };
     throw badArgument(`a seed is 'host:port' or { host, port }, not ${JSON.stringify(seed)}.`);
   });
 }
@@ -138,25 +146,28 @@ export function secretOf(options: Pick<ConnectOptions, 'key'>): Uint8Array {
   if (secret.length !== SECRET_BYTES) {
     throw badArgument(`The secret of a key has ${SECRET_BYTES} bytes, this one ${secret.length}.`);
   }
-  return secret;
+  return Uint8Array.from(secret);
 }
 
 /** Checks an operation's time limit. Throws MemDbError `bad-request`. */
-export function checkTimeoutMs(timeoutMs: number): number {
-  return integerOptionInRange('timeoutMs', timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX);
+export function checkTimeoutMs(timeoutMs: number | Duration): number {
+  return millisecondsInRange('timeoutMs', timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX);
 }
 
 /** Checks a time to live, and returns 0 for none. Throws MemDbError `bad-request`. */
-export function checkTtlMs(ttlMs: number | undefined): number {
-  return integerOptionInRange('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
+export function checkTtlMs(ttlMs: number | Duration | undefined): number {
+  return millisecondsInRange('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
 }
 
 /** Checks option `expiresAt`, and returns it in Unix milliseconds, or 0 for none. Throws MemDbError `bad-request`. */
 export function checkExpiresAt({ ttlMs, expiresAt }: CounterOptions): number {
   if (expiresAt === undefined) return 0;
   if (ttlMs !== undefined) throw badArgument('a value expires after ttlMs or at expiresAt: give one of them.');
-  if (isDate(expiresAt) && expiresAt.getTime() >= 1) return checkExpiryMs(expiresAt.getTime());
-  throw badArgument(`expiresAt must be a Date after 1970, such as new Date('2027-01-31T12:00Z'), not ${expiresAt}.`);
+  const ms = epochMsOf(expiresAt);
+  if (ms >= 1) return checkExpiryMs(ms);
+  throw badArgument(
+    `expiresAt must be a Date or a Temporal.Instant after 1970, such as new Date('2027-01-31T12:00Z'), not ${expiresAt}.`,
+  );
 }
 
 /** Throws MemDbError for Unix seconds that were taken for milliseconds, with which a value would vanish at once. */
@@ -175,7 +186,23 @@ export function expiryOf(options: CounterOptions | undefined): {
   return { ttlMs: checkTtlMs(options?.ttlMs), expiresAtMs: options ? checkExpiresAt(options) : 0 };
 }
 
-export function integerOptionInRange(
+/** Like `integerOptionInRange`, but takes a `Temporal.Duration` too. Hot path. */
+export function millisecondsInRange(
+  name: string,
+  value: number | Duration | undefined,
+  otherwise: number,
+  least: number,
+  most: number,
+): number {
+  if (typeof value !== 'object') return integerOptionInRange(name, value, otherwise, least, most);
+  const ms = lengthMsOf(value);
+  if (ms >= least && ms <= most) return ms;
+  throw badArgument(
+    `${name} must be ${least} to ${most} milliseconds, as a number or a Temporal.Duration without weeks, months and years, not ${shownArgument(value)}.`,
+  );
+}
+
+function integerOptionInRange(
   name: string,
   value: number | undefined,
   otherwise: number,

@@ -1,4 +1,4 @@
-import { checkedKeyBytes, checkedPrefixBytes, ownValue } from '../calls/arguments.js';
+import { checkedKeyBytes, checkedPrefixBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls, Send } from '../calls/calls.js';
 import { CommandsRequest, type Words } from '../calls/commands.js';
@@ -8,6 +8,7 @@ import { badArgument } from '../request/failures.js';
 import { ownersOf, type ReadBody } from '../request/request.js';
 import { beginCall, type Store } from '../request/tracing.js';
 import { type ReadReply, replyReader } from './replies.js';
+import { ownWord } from './words.js';
 
 /** A Redis command without its key: the name, and the arguments that follow the key. */
 export type Command = readonly [name: string, ...words: Value[]];
@@ -78,7 +79,7 @@ export class CollectionCommands implements Commands {
       checkNoExpiry(options);
       const context = calls.context('a call on a collection', options, call, this.#calledName);
       const words: Value[] = [command[0], this.#name];
-      for (let at = 1; at < command.length; at++) words.push(ownValue(command[at] as Value));
+      for (let at = 1; at < command.length; at++) words.push(ownWord(command, at));
       if (home !== undefined) return home.run(words, isWrite, replyReader(read), context, send);
       const request = new CommandsRequest(
         ownersOf(checkedKeyBytes(this.#name)),

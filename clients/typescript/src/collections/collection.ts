@@ -1,7 +1,7 @@
 import type { RespValue } from '@memdb/protocol';
 import { Scan, stuckCursorError } from '../calls/scan.js';
 import { expiryOf } from '../calls/settings.js';
-import type { OperationOptions } from '../options.js';
+import type { Duration, Instant, OperationOptions } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { refuseAsText } from '../request/no-text.js';
 import type { Command, Commands } from './collection-commands.js';
@@ -16,9 +16,9 @@ export type CollectionScan<Item> = Scan<Item, number>;
 /** When a collection or a space expires. Give either `ttlMs` or `expiresAt`. */
 export interface ExpireOptions extends OperationOptions {
   /** Milliseconds from now, 1 to 315,360,000,000 (10 years). */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | Duration;
   /** A time in the past deletes it. */
-  readonly expiresAt?: Date;
+  readonly expiresAt?: Date | Instant;
 }
 
 /** Takes the options of `expire` apart. Throws MemDbError unless they have one valid expiry. */

@@ -1,4 +1,4 @@
-import { isIterableObject } from '../calls/arguments.js';
+import { checkedName, comparedValue, isIterableObject, ownValue } from '../calls/arguments.js';
 import type { Value } from '../options.js';
 import { badArgument, shownArgument } from '../request/failures.js';
 import { isBytes } from '../request/text.js';
@@ -31,4 +31,14 @@ export function amountWord(amount: bigint): string {
   if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
   if (BigInt.asIntN(64, amount) !== amount) throw badArgument(`the amount ${amount} does not fit into 64 bits.`);
   return `${amount}`;
+}
+
+/** A copy of the word at `at` of a command, whose key is left out. All words are names, except the values of lists and hashes. Hot path. */
+export function ownWord(command: readonly Value[], at: number): Value {
+  const verb = command[0];
+  const word = command[at] as Value;
+  if (verb === 'lrem') return comparedValue(word);
+  const isValue =
+    verb === 'lpush' || verb === 'rpush' || verb === 'lset' || (at % 2 === 0 && (verb === 'hset' || verb === 'hsetnx'));
+  return ownValue(isValue ? word : checkedName(word));
 }

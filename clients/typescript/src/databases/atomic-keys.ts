@@ -7,7 +7,15 @@ import {
   viewOf,
   type WireStamp,
 } from '@memdb/protocol';
-import { checkComparison, checkedKeys, checkedPairs, ownKey, ownValue, prefixOf } from '../calls/arguments.js';
+import {
+  checkComparison,
+  checkedKeys,
+  checkedPairs,
+  comparedValue,
+  ownKey,
+  ownValue,
+  prefixOf,
+} from '../calls/arguments.js';
 import type { CallKind } from '../calls/call-options.js';
 import { type Change, type ChangeResult, changeReplyDecoder, checkedChange } from '../calls/change.js';
 import { KeyWatch } from '../calls/key-watch.js';
@@ -270,9 +278,7 @@ export abstract class AtomicKeys implements Keyspace {
     const root = this.#root;
     const context = root.calls.context('a transaction', options);
     if (typeof work !== 'function') throw badArgument('transaction takes a function, such as async (tx) => { … }.');
-    return root.reserve(context, NO_KEYS, (reservation, stored) =>
-      new TransactionCall(root, stored, reservation).run(work),
-    );
+    return root.reserve(context, NO_KEYS, (call, stored) => new TransactionCall(root, stored, call).run(work), false);
   }
 
   #values(): ValueStore {
@@ -376,6 +382,6 @@ function setCommand(key: Key, value: Value, context: CallContext): Words {
 
 /** The command for a compare-and-set; undefined if it only asks whether the key is absent. */
 function conditionalWrite(name: Key, { expected, next }: Comparison, context: CallContext): Words | undefined {
-  if (next === undefined) return expected === undefined ? undefined : ['delifeq', name, ownValue(expected)];
-  return [...setCommand(name, next, context), ...(expected === undefined ? ['nx'] : ['ifeq', ownValue(expected)])];
+  if (next === undefined) return expected === undefined ? undefined : ['delifeq', name, comparedValue(expected)];
+  return [...setCommand(name, next, context), ...(expected === undefined ? ['nx'] : ['ifeq', comparedValue(expected)])];
 }

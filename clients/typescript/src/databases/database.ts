@@ -29,8 +29,8 @@ export interface Keyspace extends KeyCalls {
   watch(options?: WatchOptions): KeyWatch;
   /**
    * Runs `work`, commits its writes in one step, and returns its result. It is strictly serializable. After a conflict
-   * `work` runs again, so it should have no other effects. If it throws, nothing is written. The databases below 16
-   * refuse it (`docs/reference/transactions.md`).
+   * `work` runs again, so it should have no other effects. If it throws, nothing is written. It must use `tx` for these keys,
+   * and cannot write another space. The databases below 16 refuse it (`docs/reference/transactions.md`).
    *
    * @example await acme.transaction(async (tx) => tx.set('ada', `${Number(await tx.get('ada')) - 10}`));
    */

@@ -88,6 +88,11 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
     return { done: false, value: { key, value } };
   }
 
+  /** Ends the listing. Its `cursor` stays. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#scan[Symbol.asyncDispose]();
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

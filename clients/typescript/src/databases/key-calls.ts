@@ -50,8 +50,8 @@ export interface KeyCalls {
   cas(key: Key, expected: Value | undefined, next: Value | undefined, options?: CasOptions): Promise<boolean>;
   compareAndSet(key: Key, comparison: Comparison, options?: CasOptions): Promise<CompareAndSetResult>;
   change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult>;
-  keys(options?: KeysOptions): AsyncIterableIterator<string, undefined>;
-  keysBytes(options?: KeysOptions): AsyncIterableIterator<Uint8Array, undefined>;
+  keys(options?: KeysOptions): AsyncIterableIterator<string, undefined> & AsyncDisposable;
+  keysBytes(options?: KeysOptions): AsyncIterableIterator<Uint8Array, undefined> & AsyncDisposable;
   hash(key: Key): Hash;
   setOf(key: Key): SetOf;
   sortedSet(key: Key): SortedSet;

@@ -1,5 +1,6 @@
 import { MemDbError, type RespValue } from '@memdb/protocol';
 import { errorIn, type ReadReply } from '../collections/replies.js';
+import type { Reservation } from '../dispatch/reservation.js';
 import type { CallContext } from '../request/call-context.js';
 import { ownersOf } from '../request/request.js';
 import { failed, type Outcome } from './many-keys.js';
@@ -27,7 +28,7 @@ export function runManyCommands<Result>(
 ): Promise<Outcome<Result>[]> {
   const { commands } = many;
   if (commands.length === 0) return Promise.resolve([]);
-  return root.reserve(context, NO_KEYS, (call, stored) => {
+  const run = (call: Reservation, stored: Uint8Array): Promise<Outcome<Result>[]> => {
     call.keepsFailedSteps = true;
     const isLong = commands.length > KEYS_PER_REQUEST;
     if (!isLong && !isJoinable(commands)) return sendInParts(root, many, call.context, false);
@@ -36,7 +37,8 @@ export function runManyCommands<Result>(
     // A burst of small writes to the same keys would take a round each. So the later calls follow one that overlaps with earlier ones.
     keys.release();
     return sendInParts(root, many, call.context, false);
-  });
+  };
+  return root.reserve(context, NO_KEYS, run, many.isWrite);
 }
 
 /** `holdsKeys`: no later call on them leaves meanwhile. */

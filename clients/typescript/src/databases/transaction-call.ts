@@ -7,6 +7,7 @@ import { inTime } from '../request/in-time.js';
 import { pause } from '../request/retry.js';
 import { runCallback } from '../request/tracing.js';
 import { pauseAfterConflicts, TURN_MS_MAX, unfinishedError } from './conflicts.js';
+import { OpenRun } from './open-runs.js';
 import type { RootKey } from './root-key.js';
 import { TransactionRun } from './transaction.js';
 
@@ -37,24 +38,30 @@ export class TransactionCall {
 
   /** Hot path. */
   async run<Result>(work: Work<Result>): Promise<Result> {
-    const { timers, random } = this.#root.client.ports;
+    const { calls, ports } = this.#root.client;
+    const { timers, random } = ports;
     const begun = this.#reservation.turn();
     if (begun !== undefined) await this.#inTime(() => begun, `it waited for ${awaitedBy(this.#reservation)}`);
     try {
       for (;;) {
         const run = new TransactionRun(this.#root, this.#contextOfStep);
+        const open = new OpenRun(calls, this.#stored);
         let result: Result | undefined;
         try {
-          result = await this.#inTime(() => Promise.try(runCallback, () => work(run)) as Promise<Result>);
+          result = await this.#inTime(
+            () => Promise.try(runCallback, () => open.enter(() => work(run))) as Promise<Result>,
+          );
           const required = run.checkComplete();
           if (required !== undefined) await required;
         } catch (error) {
           // What a run with a conflict returns or throws does not count.
           if (!run.hasConflict) throw error;
         } finally {
+          open.close();
           run.end();
         }
         if (!run.hasConflict && !run.hasWrites) return result as Result;
+        if (!run.hasConflict) OpenRun.checkCall(calls, this.#stored, true);
         const waiting = run.hasConflict ? undefined : this.#takeTurn(run);
         const isOutdated = waiting !== undefined && (await waiting);
         if (!run.hasConflict && !isOutdated && (await run.commit())) return result as Result;

@@ -1,5 +1,4 @@
 import type { RespValue } from '@memdb/protocol';
-import { ownValue } from '../calls/arguments.js';
 import { Scan } from '../calls/scan.js';
 import { Collection } from '../collections/collection.js';
 import { type Command, type Commands, checkCollectionOptions } from '../collections/collection-commands.js';
@@ -8,6 +7,7 @@ import { List } from '../collections/list.js';
 import { arrayOf, type ReadReply, readBytes, readText } from '../collections/replies.js';
 import { SetOf } from '../collections/set-of.js';
 import { SortedSet } from '../collections/sorted-set.js';
+import { ownWord } from '../collections/words.js';
 import type { Value } from '../options.js';
 import { refuseAsText } from '../request/no-text.js';
 
@@ -155,6 +155,6 @@ async function popMembers(access: CollectionAccess, count: Value | undefined): P
   return reply;
 }
 
-function checked([name, ...words]: Command): Command {
-  return [name, ...words.map(ownValue)];
+function checked(command: Command): Command {
+  return [command[0], ...command.slice(1).map((_, at) => ownWord(command, at + 1))];
 }

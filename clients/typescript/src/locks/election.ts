@@ -105,7 +105,7 @@ export class Election {
    *
    * @example for await (const address of db.election('billing').observe()) console.log(address ?? 'no leader');
    */
-  observe(options: WaitOptions = {}): AsyncIterableIterator<string | undefined, undefined> {
+  observe(options: WaitOptions = {}): AsyncIterableIterator<string | undefined, undefined> & AsyncDisposable {
     checkOptions('this call', options);
     return new Leaders(this.#locks, this.#key, withLimitsOf(this.#options, options));
   }
@@ -152,6 +152,10 @@ class Leaders implements AsyncIterableIterator<Leader, undefined> {
     this.#observer?.stop();
     this.#wake();
     return ITERATION_DONE;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
   }
 
   [Symbol.asyncIterator](): this {

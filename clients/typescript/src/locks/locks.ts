@@ -3,10 +3,10 @@ import { LOCK_LEASE_MS_MIN, NameMap } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import { checkOptions } from '../calls/call-options.js';
 import type { Calls } from '../calls/calls.js';
-import { integerOptionInRange } from '../calls/settings.js';
+import { millisecondsInRange } from '../calls/settings.js';
 import { Alarm } from '../connection/alarm.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { CasOptions, Key, LockOptions, OperationOptions } from '../options.js';
+import type { CasOptions, Duration, Key, LockOptions, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { badArgument, closedError } from '../request/failures.js';
 import { byteTextOf } from '../request/text.js';
@@ -58,7 +58,7 @@ export class Locks implements LockTable {
     return this.#wait(name, options, false, undefined);
   }
 
-  async claimPeriod(name: Key, periodMs: number, options: OperationOptions): Promise<boolean> {
+  async claimPeriod(name: Key, periodMs: number | Duration, options: OperationOptions): Promise<boolean> {
     checkOptions('this call', options);
     return claimPeriod(this.calls, this.ports, name, periodMs, options);
   }
@@ -110,7 +110,11 @@ export class Locks implements LockTable {
     checkOptions('a lock', options);
     const timeoutMs = this.calls.timeoutOf(options as OperationOptions);
     const { signal } = options;
-    return { timeoutMs: options.timeoutMs ?? NEVER, retriesMs: isBrief ? timeoutMs : NEVER, signal };
+    return {
+      timeoutMs: options.timeoutMs === undefined ? NEVER : timeoutMs,
+      retriesMs: isBrief ? timeoutMs : NEVER,
+      signal,
+    };
   }
 
   #hostOf(name: Key): LockHost {
@@ -153,5 +157,5 @@ export class Locks implements LockTable {
 export function leaseMsOf(options: LockOptions & Pick<CasOptions, 'ttlMs' | 'expiresAt'>): number {
   if (options.ttlMs !== undefined || options.expiresAt !== undefined)
     throw badArgument('a lock has no expiry, but a lease that renews itself: pass leaseMs.');
-  return integerOptionInRange('leaseMs', options.leaseMs, LEASE_MS_DEFAULT, LOCK_LEASE_MS_MIN, LEASE_MS_MAX);
+  return millisecondsInRange('leaseMs', options.leaseMs, LEASE_MS_DEFAULT, LOCK_LEASE_MS_MIN, LEASE_MS_MAX);
 }

@@ -2,8 +2,8 @@ import { Buffer } from 'node:buffer';
 import { lockTag } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
-import { integerOptionInRange } from '../calls/settings.js';
-import type { Key, OperationOptions } from '../options.js';
+import { millisecondsInRange } from '../calls/settings.js';
+import type { Duration, Key, OperationOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { editLine } from './edit-line.js';
 import { type Edit, noLockError, randomId, type Ticket } from './tickets.js';
@@ -18,10 +18,10 @@ export async function claimPeriod(
   calls: Calls,
   { clock, random }: ClientPorts,
   name: Key,
-  periodMs: number,
+  period: number | Duration,
   options: OperationOptions,
 ): Promise<boolean> {
-  integerOptionInRange('periodMs', periodMs ?? 0, 0, PERIOD_MS_MIN, PERIOD_MS_MAX);
+  const periodMs = millisecondsInRange('periodMs', period ?? 0, 0, PERIOD_MS_MIN, PERIOD_MS_MAX);
   const key = checkedKeyBytes(calls.prefix.stored(Buffer.concat([checkedKeyBytes(name), KEY_SUFFIX])));
   const nowMs = Math.floor(clock.wallMs?.() ?? clock.monotonicMs());
   const holder = randomId(random, 3);

@@ -1,8 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { connect as connectSocket, isIP, type OnReadOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
+import { connect as connectSocket, isIP, type OnReadOpts, Socket, type TcpNetConnectOpts } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, connect as connectTls, type PeerCertificate } from 'node:tls';
 import type { TlsOptions } from '../options.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../ports.js';
+import { refusedByPlatformError } from '../request/failures.js';
 import { lookup } from './name-lookup.js';
 import { TlsTrust } from './tls-trust.js';
 
@@ -18,9 +19,23 @@ const HEADROOM_BYTES = 64 * 1024;
  */
 export function createTransport(tls: TlsOptions | undefined): Transport {
   const receive = createReceiveBuffer();
-  if (tls === undefined) return { connect: (address, handler) => dialTcp(address, handler, receive) };
-  const trust = new TlsTrust(tls);
-  return { connect: (address, handler) => dialTls(address, handler, receive, tls, trust) };
+  if (tls === undefined) return transportOf((address, handler) => dialTcp(address, handler, receive));
+  const own = { ...tls };
+  const trust = new TlsTrust(own);
+  return transportOf((address, handler) => dialTls(address, handler, receive, own, trust));
+}
+
+/** Node.js throws for an address or an option that it refuses. That becomes a failed dial. */
+function transportOf(dial: Transport['connect']): Transport {
+  return {
+    connect(address, handler) {
+      try {
+        return dial(address, handler);
+      } catch (error) {
+        return socketAsConnection(new Socket().destroy(refusedByPlatformError(error)), handler);
+      }
+    },
+  };
 }
 
 interface ReceiveBuffer {
@@ -53,7 +68,7 @@ function dialTcp(address: Address, handler: ConnectionHandler, receive: ReceiveB
 }
 
 /** `tls.checkServerIdentity` matches no IPv6 address in some releases of Node.js. */
-function checkIPv6(host: string, certificate: PeerCertificate): Error | undefined {
+function checkName(host: string, certificate: PeerCertificate): Error | undefined {
   const isNamed =
     isIP(host) === 6 && new X509Certificate(certificate.raw).checkIP(host.replace(/%.*/, '')) !== undefined;
   return isNamed ? undefined : checkServerIdentity(host, certificate);
@@ -67,9 +82,10 @@ function dialTls(
   trust: TlsTrust,
 ): Connection {
   // A host name is sent as SNI, so that one address can serve several names. An IP address is only verified.
-  const named = isIP(host) === 0 ? { servername: host } : {};
-  const options: ConnectionOptions = { lookup, ...named, ...(tls as ConnectionOptions), host, port };
-  if (isIP(host) === 6) options.checkServerIdentity ??= checkIPv6;
+  const { servername: name = host, checkServerIdentity: check = checkName, ...others } = tls as ConnectionOptions;
+  const options: ConnectionOptions = { lookup, ...others, checkServerIdentity: check, host, port };
+  if (isIP(name) === 0) options.servername = name;
+  else if (typeof check === 'function') options.checkServerIdentity = (_, certificate) => check(name, certificate);
   options.secureContext = trust.context();
   const socket = connectTls(options);
   socket.setNoDelay(true);

@@ -4,6 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { isNativeError } from 'node:util/types';
 import { MemDbError } from '@memdb/protocol';
 import type { TlsOptions } from '../options.js';
+import { refusedByPlatformError } from '../request/failures.js';
 
 /** The certificate authorities that the client's TLS connections trust. */
 export class TlsTrust {
@@ -38,7 +39,11 @@ export class TlsTrust {
   }
 
   #createContextTrusting(ca: TlsOptions['ca']): SecureContext {
-    return createSecureContext({ ...this.#options, ca } as SecureContextOptions);
+    try {
+      return createSecureContext({ ...this.#options, ca } as SecureContextOptions);
+    } catch (error) {
+      throw refusedByPlatformError(error);
+    }
   }
 }
 

@@ -135,8 +135,14 @@ export function nodeUnreachableError(
   return new MemDbError('unavailable', message, { node, cause });
 }
 
+export function refusedByPlatformError(cause: unknown): MemDbError {
+  const message = `Node.js refuses an address or an option of the connection: ${(cause as Error).message}`;
+  return new MemDbError('bad-request', message, { cause, isLasting: true });
+}
+
 /** The error of a failed dial. A TLS failure becomes `tls-failed`, which is not retryable. */
 export function dialFailedError(address: Address, cause: Error | undefined): MemDbError {
+  if (isPermanent(cause)) return cause;
   return tlsFailure(formatSeed(address), cause) ?? connectionLostError(address, cause);
 }
 
@@ -263,7 +269,7 @@ const PERMANENT_ERROR_CODES: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>
 ]);
 
 export function isPermanent(error: Error | undefined): error is MemDbError {
-  return error instanceof MemDbError && PERMANENT_ERROR_CODES.has(error.code);
+  return error instanceof MemDbError && (PERMANENT_ERROR_CODES.has(error.code) || error.isLasting === true);
 }
 
 /** The error of a call whose turn has not come in its time. */

@@ -1,5 +1,5 @@
 import { ABOVE_ALL_NAMES, byteText, DELIMITER_BYTES_MAX, KEY_BYTES_HARD_MAX, type RangeRequest } from '@memdb/protocol';
-import { checkedOptions, prefixOf } from '../../calls/arguments.js';
+import { checkedName, checkedOptions, prefixOf } from '../../calls/arguments.js';
 import { checkOptions } from '../../calls/call-options.js';
 import type { Key, OperationOptions } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
@@ -64,7 +64,7 @@ function nameOf(option: string, given: Key, bytesMax: number): string {
   if (given === '') return '';
   if (typeof given !== 'string' && !isBytes(given))
     throw badArgument(`${option} is a string or a Uint8Array, not ${given === null ? 'null' : typeof given}.`);
-  const name = byteText(bytesOf(given));
+  const name = byteText(bytesOf(checkedName(given)));
   if (name.length > bytesMax) throw badArgument(`${option} has ${name.length} bytes, and may have ${bytesMax}.`);
   return name;
 }

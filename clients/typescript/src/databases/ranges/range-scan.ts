@@ -138,6 +138,15 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
     });
   }
 
+  /** Ends the range. Its `cursor` stays. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#inTurn(async () => {
+      if (this.#taken < this.#rows.length) this.#next ??= this.#position;
+      this.#rows = this.#rows.slice(0, this.#taken);
+      this.#rowsLeft = 0;
+    });
+  }
+
   [Symbol.asyncIterator](): this {
     return this;
   }

@@ -1,0 +1,75 @@
+import test from 'ava';
+import { all, clientOn, failureOf, pass, withClient } from './support/client-stage.js';
+import { SPACE, storeOf, titleOf } from './support/stores.js';
+
+for (const store of [16, SPACE]) {
+  test(`a transaction's function cannot call the handle of ${titleOf(store)}`, (t) =>
+    withClient({}, async (db) => {
+      const keys = storeOf(db, store);
+      const calls = [
+        () => keys.get('a'),
+        () => keys.getMany(['a']),
+        () => keys.set('a', '1'),
+        () => keys.json().update('a', () => 1),
+        () => keys.setOf('s').size(),
+        () => all(keys.range()),
+        () => all(keys.entries()),
+        () => keys.deleteRange({ prefix: 'a' }),
+        () => keys.transaction((tx) => tx.get('a')),
+        () => db.space('other').transaction(() => keys.get('a')),
+      ];
+      for (const call of calls) {
+        const transaction = storeOf(db, store).transaction(async (tx) => {
+          await tx.get('a');
+          tx.set('b', '1');
+          await call();
+        });
+        t.regex(await failureOf(transaction), /^bad-request not-applied: .*its own space.*tx\.range/, `${call}`);
+      }
+      t.deepEqual(await all(keys.keys()), []);
+    }));
+
+  test(`a transaction in ${titleOf(store)} may read another space, but not write it`, (t) =>
+    withClient({}, async (db) => {
+      const [keys, other] = [storeOf(db, store), db.space('other')];
+      await other.set('a', '1');
+      for (const write of [
+        () => other.set('a', '2'),
+        () => other.deleteMany(['a']),
+        () => other.json().update('a', () => 2),
+        () => other.drop(),
+        () => other.transaction((tx) => tx.set('a', '2')),
+        () => db.database(17).set('a', '2'),
+      ])
+        t.regex(
+          await failureOf(keys.transaction<unknown>(write)),
+          /^bad-request not-applied: .*another space/,
+          `${write}`,
+        );
+      const found = await keys.transaction(async () => [
+        await other.get('a'),
+        (await other.getMany(['a']))[0].value,
+        (await all(other.range()))[0].value,
+        await other.transaction((tx) => tx.get('a')),
+        `${await db.counter('c').add(1n)}`,
+      ]);
+      t.deepEqual(found, Array(5).fill('1'));
+    }));
+}
+
+test('other tasks, other clients and what outlives the function may use the space of a transaction', (t) =>
+  withClient({}, async (db, cluster) => {
+    const [space, neighbour] = [db.space(SPACE), await clientOn(cluster, 'neighbour')];
+    let later: Promise<void> | undefined;
+    const transaction = space.transaction(async () => {
+      later = pass(cluster, 500).then(() => space.set('later', '1'));
+      await neighbour.space(SPACE).set('neighbour', '1');
+      await pass(cluster, 100);
+    });
+    await pass(cluster, 50);
+    await space.set('task', '1');
+    await transaction;
+    await Promise.all([later, space.transaction(() => pass(cluster, 1000))]);
+    t.deepEqual(await all(space.keys()), ['later', 'neighbour', 'task']);
+    await neighbour.close();
+  }));
