@@ -54,7 +54,8 @@ async function running() {
       const { disk, clock } = ports;
       const written: Record<string, string> = {};
       const client = {
-        topology: db.topology,
+        // In format 10, a backup that gets no reports of the nodes would close the early snapshots, and open others.
+        topology: { ...db.topology, format: 9 },
         openSnapshot: async (node: number) => early.find(({ number }) => number === node) ?? db.openSnapshot(node),
       } as unknown as Client;
       const { manifest, missing } = await settle(takeSingleBackup({ client, disk, timeoutMs: 5000 }));
