@@ -135,8 +135,8 @@ export const DEFAULT_MUTANTS: readonly Mutant[] = [
     why: 'The refusals of a full application count for its node.',
     test: 'test/requests/refusal-counters.sim.test.ts',
     file: 'dist/src/requests/failure-counts.js',
-    find: 'ownLimit ?? code',
-    replace: 'code',
+    find: 'CODES_OF_OWN_LIMITS.get(message)',
+    replace: 'undefined',
   },
   {
     name: 'separator-keeps-removed-name',
