@@ -12,7 +12,12 @@ export interface MemDbErrorOptions {
   /** Id of the failed serial (linearizable) operation. Pass it to `resolve` to learn whether it was applied. */
   readonly operationId?: string | undefined;
   readonly results?: readonly KeyResult[] | undefined;
+  readonly index?: string | undefined;
+  readonly ids?: DuplicateIds | undefined;
 }
+
+type RowId = string | number | bigint | Date;
+type DuplicateIds = readonly [refused: RowId, existing: RowId];
 
 /** What has become of one key of a batch. */
 interface KeyResult {
@@ -54,6 +59,10 @@ export class MemDbError extends Error {
   declare readonly key?: string | Uint8Array;
   /** Set when a key of a `getMany`, `setMany` or `deleteMany` has failed: a value or an error for each of its keys, in their order. */
   declare readonly results?: readonly KeyResult[];
+  /** With `duplicate` and `index-building`: the name of the index. If the call has used no table that names it, its fields. */
+  declare readonly index?: string;
+  /** With `duplicate`: the id of the row that was refused, and that of the row which has its values. */
+  declare readonly ids?: DuplicateIds;
 
   static {
     Object.defineProperty(MemDbError.prototype, BRAND, { value: true });
@@ -75,6 +84,8 @@ export class MemDbError extends Error {
     this.node = options.node;
     this.operationId = options.operationId;
     if (options.isLasting === true) this.isLasting = true;
+    if (options.index !== undefined) this.index = options.index;
+    if (options.ids !== undefined) this.ids = options.ids;
     // Not enumerable, so that a logged error shows no values.
     if (options.results !== undefined) Object.defineProperty(this, 'results', { value: options.results });
   }

@@ -8,6 +8,9 @@ import type { OutgoingBuffer } from './outgoing-buffer.js';
 
 /** In an atomic database the request is the argument of this command, and the page its reply. */
 export const RANGE_COMMAND = 'memdb.range';
+/** What a page of `RANGE_COMMAND` may be limited to, from cluster format 10 on. */
+export const RangeFilter = { strings: 'strings', stringsAndFolders: 'strings+folders' } as const;
+export type RangeFilter = (typeof RangeFilter)[keyof typeof RangeFilter];
 export const RANGE_ROWS_MAX = 1000;
 /** The names and values of a page take no more, unless it has only one row. */
 export const RANGE_PAGE_BYTES: number = 1024 * 1024;

@@ -11,10 +11,12 @@ import {
 } from './watch-messages.js';
 
 /** One event of a watch (change feed), with the token from which the watch can be resumed after this event. */
-export type WatchNews =
-  /** A key changed. In a `delete` event, `expiresAtMs` is when the value expired, or 0 if it was explicitly deleted. */
+export type WatchNews = {
+  readonly isWhole?: true;
+} /** A key changed. In a `delete` event, `expiresAtMs` is when the value expired, or 0 if it was explicitly deleted. */ & (
   | (WatchedVersion & { readonly kind: 'put' | 'delete' | 'collection'; readonly token: string })
-  | { readonly kind: 'gap' | 'synced'; readonly token: string };
+  | { readonly kind: 'gap' | 'synced'; readonly token: string }
+);
 
 /** The resume token that makes a watch list all existing keys before it reports changes. */
 const FROM_START_TOKEN = 'start';
@@ -125,7 +127,7 @@ export class WatchState {
     if (isSynced) news.push({ kind: 'synced', token: before });
     // The new token covers the whole reply, so only the last event gets it.
     const last = news.pop();
-    if (last !== undefined) news.push({ ...last, token: this.token });
+    if (last !== undefined) news.push({ ...last, token: this.token, ...(reply.isWhole && { isWhole: true }) });
     this.#collectExpiredKeys();
     return news;
   }

@@ -116,9 +116,9 @@ async function fill(db: Client, name: string): Promise<void> {
   await db.space(`${name}-space`).set('k', `of ${name}`);
   const space = new RawSpace(db, `${name}:${name}-space`, `${name}:${name}-queue`);
   await space.run('memdb.define', `["k",0,"${name}-field"]`);
-  for (const _ of [1, 2]) await space.enqueue(`of ${name}`);
+  for (const _ of [1, 2]) await space.enqueue(`"of ${name}"`);
   await space.failNext(`of ${name}`);
-  await space.run('memdb.load', space.queue, 'held', 'i'.repeat(16), '', 0, 2e12, 2e12, `of ${name}`, '');
+  await space.run('memdb.load', space.queue, 'held', 'i'.repeat(16), '', 0, 2e12, 2e12, `"of ${name}"`, '');
   await (await db.lock(`${name}-lock`)).release();
   await db.relayMessage({ channel: textBytes(`${name}-news`), payload: textBytes(`of ${name}`), isSharded: false });
 }
@@ -238,8 +238,8 @@ test("no opcode shows an application its neighbour, and no report names the neig
 staged("no command gives a neighbour's queue a job", {}, async (t, stage) => {
   const [{ db }, other] = [await application(stage, 'shop'), await application(stage, 'other')];
   const space = new RawSpace(db, 'shop:t', 'other:q');
-  const enqueue = space.enqueuing('data');
-  const load = ['memdb.load', space.queue, 'held', 'i'.repeat(16), '', 0, 1, 1, 'data', ''];
+  const enqueue = space.enqueuing('"data"');
+  const load = ['memdb.load', space.queue, 'held', 'i'.repeat(16), '', 0, 1, 1, '1', ''];
   for (const write of [enqueue, load]) {
     const [name, ...args] = write;
     for (const words of [write, [`${name}`.toUpperCase(), ...args], commit(write), commit(['set', 'k', 'v'], write)])
@@ -247,12 +247,12 @@ staged("no command gives a neighbour's queue a job", {}, async (t, stage) => {
     const script = ['eval', 'return redis.call(unpack(ARGV))', 0];
     for (const words of [write, commit(write)]) t.regex(await space.run(...script, ...words), /^ERR/);
   }
-  await t.throwsAsync(new RawSpace(db, 'other:t', 'shop:q').enqueue('data'), { code: 'not-permitted' });
+  await t.throwsAsync(new RawSpace(db, 'other:t', 'shop:q').enqueue('"data"'), { code: 'not-permitted' });
   t.deepEqual([await Array.fromAsync(db.keys()), await Array.fromAsync(other.db.keys())], [[], []]);
 });
 
 for (const [what, write] of Object.entries({
-  jobs: (space, at) => space.enqueuing(`${at}`.padEnd(10_000)),
+  jobs: (space, at) => space.enqueuing(`"${at}"`.padEnd(10_000)),
   receipts: (_, at) => ['memdb.keep', `${at}`.padEnd(16), 2e12, 'r'.repeat(10_000)],
   // Each row is short, but has a long entry in each index.
   'entries of indexes': (_, at) => ['set', `k${at}`, JSON.stringify({ a: 'a'.repeat(250) })],
@@ -267,7 +267,7 @@ for (const [what, write] of Object.entries({
       for (let at = 0; at < 200; at++, await stage.pause(100)) await space.run(...write(space, at));
     };
     await t.throwsAsync(fillUp(), { code: 'memory-full', message: /at its limit/ });
-    t.is((await neighbour.enqueue('data')).length, 16);
+    t.is((await neighbour.enqueue('"data"')).length, 16);
   });
 
 test('no Redis command shows an application its neighbour', (t) =>

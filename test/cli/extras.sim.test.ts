@@ -54,13 +54,13 @@ forBoth(
   async (t, tool, { db }) => {
     for (const size of SIZES) {
       const space = tool.space();
-      await space.enqueue('\xff\x00 fails');
+      await space.enqueue('"\xff fails"');
       await space.failNext('no route');
-      await space.enqueue('cancelled', 'gone');
+      await space.enqueue('"cancelled"', 'gone');
       await space.take();
       await space.run('memdb.cancel', space.queue, 'gone');
       await space.enqueueMany(size, (at) => `key ${at % 3}`);
-      await space.enqueue('later', '', 86_400_000);
+      await space.enqueue('"later"', '', 86_400_000);
       const [, retried] = await space.take(2);
       await space.run('memdb.fail', space.queue, 25, 1, 'try again', ...retried.lease);
       const listed = async (...states: (typeof JOB_STATES)[number][]) =>
@@ -148,7 +148,7 @@ forBoth('a replaced space loses its newer jobs, receipts and indexes, which are 
   const space = tool.space();
   await space.run('set', 'user:1', row(1));
   await tool.copy();
-  await space.run(...commit(['memdb.define', EMAIL], space.enqueuing('new'), ['memdb.keep', RECEIPT, 2e12, 'yes']));
+  await space.run(...commit(['memdb.define', EMAIL], space.enqueuing('"new"'), ['memdb.keep', RECEIPT, 2e12, 'yes']));
   t.regex(await tool.write(), /^1 /);
   t.regex(await tool.write('--replace-spaces'), /^0 .*; 1 job, 1 receipt and 1 index removed/s);
   t.deepEqual(
@@ -162,7 +162,7 @@ forBoth(
   async (t, tool, stage) => {
     const space = tool.space();
     const oldMs = Math.floor(stage.ports.clock.wallMs()) - ONCE_MS - 3_590_000;
-    await space.run('memdb.load', space.queue, 'held', 'j'.repeat(16), '', 0, oldMs, oldMs, 'old', '');
+    await space.run('memdb.load', space.queue, 'held', 'j'.repeat(16), '', 0, oldMs, oldMs, '"old"', '');
     for (const one of [space, tool.space('other')]) await one.run('memdb.keep', RECEIPT, oldMs, 'yes', 'load');
     await tool.copy();
     for (const one of [space, tool.space('other')]) await one.run('memdb.drop');
@@ -179,7 +179,7 @@ staged(
   async (t, stage) => {
     const { memdb } = await application(stage, 'shop');
     const [space, other] = ['t', 'other'].map((name) => new RawSpace(stage.db, `shop:${name}`, 'shop:hooks'));
-    await space.run(...commit(['set', 'k', 'v'], space.enqueuing('old')));
+    await space.run(...commit(['set', 'k', 'v'], space.enqueuing('"old"')));
     const file = fileWith((await memdb(['export'])).text);
     const run = async (line: string, wrap?: Parameters<typeof memdb>[2]) => {
       const { code, text } = await memdb(line.replace(/\w+/, '$& f.jsonl').split(' '), file, wrap);
@@ -188,9 +188,9 @@ staged(
     t.regex(await run('import --mirror --yes'), /^0 0 keys stored; 1 unchanged; 0 removed\n$/);
     t.deepEqual(await space.counts(), { waiting: 1 });
     let count = 0;
-    const late = (names: string[]) => names.includes('memdb.commit') && count++ === 0 && space.enqueue('late');
+    const late = (names: string[]) => names.includes('memdb.commit') && count++ === 0 && space.enqueue('"late"');
     t.regex(await run('import', (client) => intercepted(client, late)), /^1 .*it has 1 job that the file lacks\. Use/);
-    await other.enqueue('only a job');
+    await other.enqueue('"only a job"');
     await space.failNext('no');
     t.regex(await run('import --dry-run'), /^1 .*it has 1 job that the file lacks/s);
     t.regex(await run('import --dry-run --mirror'), /^0 .*to remove +2 jobs/s);
@@ -241,7 +241,7 @@ staged('an import into another application gives queues its prefix', {}, async (
   t.deepEqual(await new RawSpace(stage.db, 'copy:t', 'copy:hooks').jobs('held'), [job]);
   t.like(await copy.memdb(['compare', 'f.jsonl'], fileWith(text)), { code: 0 });
 
-  await new RawSpace(stage.db, 'shop:t', 'shared').enqueue('of an operator');
+  await new RawSpace(stage.db, 'shop:t', 'shared').enqueue('"of an operator"');
   t.regex((await shop.memdb(['export'])).text, /"queue":"shared","absolute":true/);
 });
 
@@ -290,7 +290,7 @@ staged(
 staged('a cluster of format 9 refuses a space with jobs, and keeps no part of it', {}, async (t, stage) => {
   const space = new RawSpace(stage.db, 't');
   await stage.db.space('t').setMany(Array.from({ length: 2100 }, (_, at) => [`k${at}`, 'v']));
-  await space.enqueue('job');
+  await space.enqueue('"job"');
   await stage.beginBackup();
   const { text } = await stage.beginMemdb('export');
   const older = new BackupStage(2, { awaits: true, formats: new Map([['n1', 9]]) });

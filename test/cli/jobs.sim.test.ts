@@ -34,7 +34,7 @@ async function shopOf(stage: BackupStage) {
         3,
         dueMs,
         dueMs,
-        'data',
+        '1',
         '',
       ];
       for (let left = count; left > 0; left -= 200)
@@ -65,18 +65,18 @@ staged(
   CLUSTER,
   async (t, stage) => {
     const { run, json, space, load } = await shopOf(stage);
-    await space('t7').enqueue('the oldest');
-    await space('dead', 'mails').enqueue('its worker dies');
+    await space('t7').enqueue('"the oldest"');
+    await space('dead', 'mails').enqueue('"its worker dies"');
     await space('dead', 'mails').take(1, 100_000);
     await stage.pause(130_000);
     for (let at = 0; at < 20; at++) {
       const tenant = space(`t${at}`);
       await tenant.enqueueMany(at === 7 ? 0 : 2);
-      await tenant.enqueue('tomorrow', '', 86_400_000);
+      await tenant.enqueue('"tomorrow"', '', 86_400_000);
       if (at < 3) await tenant.take(1, 3_600_000);
       await load(tenant, at % 4 ? 'held' : 'failed', 1, at === 9 ? 4 * 86_400_000 : 0);
     }
-    await new RawSpace(stage.db, 'other', 'plain').enqueue('of no application');
+    await new RawSpace(stage.db, 'other', 'plain').enqueue('"of no application"');
     const counts = { waiting: 56, running: 3, failed: 5, held: 15 };
     for (const nodes of [stage.cluster.names, stage.cluster.names.slice(1)]) {
       if (nodes.length === 4) stage.cluster.crash('n1');
@@ -107,8 +107,8 @@ staged(
 
 staged('the series of queues are bounded, add up, and end with their jobs', {}, async (t, stage) => {
   const { space } = await shopOf(stage);
-  for (let at = 0; at < 60; at++) await space(`t${at % 2}`, `q${100 + at}`).enqueue('data');
-  await new RawSpace(stage.db, 'other', 'z').enqueue('data');
+  for (let at = 0; at < 60; at++) await space(`t${at % 2}`, `q${100 + at}`).enqueue('"data"');
+  await new RawSpace(stage.db, 'other', 'z').enqueue('"data"');
   const waiting = () => Object.entries(metric(stage, 'jobs', plus)).filter(([labels]) => labels.endsWith('waiting'));
   t.deepEqual(
     [waiting().length, waiting().slice(49)],

@@ -44,10 +44,12 @@ for (const store of [16, SPACE]) {
         seen.push([a, await (runs === 1 ? b.catch(() => 'swallowed') : b)]);
         return runs === 1 ? 'wrong' : [await c, runs];
       });
-      t.deepEqual(result, [undefined, 3]);
+      // The second run in a space reads a pinned root, and so meets no conflict.
+      const moves = typeof store === 'number' ? 2 : 1;
+      t.deepEqual(result, [undefined, moves + 1]);
       t.deepEqual(seen, [
         [undefined, 'swallowed'],
-        ['-2', '2'],
+        [`-${moves}`, `${moves}`],
       ]);
     }));
 

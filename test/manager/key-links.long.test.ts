@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import { Code, ConnectError, createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { type ManagerAccess, startManager } from '@memdb/clustermanager';
+import { encodeLease } from '@memdb/clustermanager/parts/api/data/job-lease.js';
 import { KeyValue, WatchResponse_Kind } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import test, { type ExecutionContext } from 'ava';
 import { WebSocket } from 'ws';
@@ -66,6 +67,15 @@ const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
   watch: ['list', 'GET /v1/watch'],
   listSpaces: ['range', 'GET /v1/spaces'],
   getSpace: ['read', 'GET /v1/spaces/KEYs'],
+  changes: ['read', 'GET /v1/changes?space=KEYs&live=false'],
+  listIndexes: ['read', 'GET /v1/indexes?space=KEYs'],
+  queryIndex: ['read', 'POST /v1/indexes/query?space=KEYs', { table: 't', fields: ['f'] }],
+  countIndex: ['read', 'POST /v1/indexes/count?space=KEYs', { table: 't', fields: ['f'] }],
+  enqueueJob: ['write', 'POST /v1/jobs/KEY?space=KEYs', { data: 1 }],
+  takeJobs: ['write', 'POST /v1/jobs/KEY/take', { wait: '0s' }],
+  renewJob: ['write', 'POST /v1/jobs/q/renew', { lease: 'LEASE' }],
+  finishJob: ['write', 'POST /v1/jobs/q/finish', { lease: 'LEASE' }],
+  failJob: ['write', 'POST /v1/jobs/q/fail', { lease: 'LEASE', error: 'e' }],
   expireSpace: ['write', 'POST /v1/spaces/KEYs/expire', {}],
   dropSpace: ['write', 'DELETE /v1/spaces/KEYs'],
 };
@@ -105,6 +115,10 @@ const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
   change: ['write', (db, key, options) => db.change({ key, effect: { case: 'set', value: key } }, options)],
   set: ['write', (db, key, options) => db.set({ key }, options)],
   setMany: ['write', (db, key, options) => db.setMany({ entries: [{ key }] }, options)],
+  changes: [
+    'read',
+    async (db, key, options) => (await Array.fromAsync(db.changes({ space: spaceBeside(key) }, options))).length,
+  ],
   scan: ['list', async (db, _key, options) => (await db.scan({}, options)).keys.map((key) => `${Buffer.from(key)}`)],
   range: [
     'range',
@@ -154,13 +168,16 @@ async function start(t: ExecutionContext, keys: KeyRing = keysOfAllKinds()) {
   const url = `http://127.0.0.1:${manager.address.port}`;
   /** Of a watch it reads the keys that there are. */
   const ask = async (token: string, request: string, body?: unknown, key = '', more = {}) => {
-    const [method, path] = request.replace('KEY', key).split(' ');
+    const [method, path] = request.replaceAll('KEY', key).split(' ');
     const headers = {
       Authorization: `Bearer ${token}`,
       ...more,
       ...(body !== undefined && { 'Content-Type': 'application/json' }),
     };
-    const response = await fetch(url + path, { method, headers, body: JSON.stringify(body)?.replace('KEY', key) });
+    const policy = { attempts: 1, backoffMs: 0 };
+    const lease = encodeLease('q', { space: `${key}s`, id: new Uint8Array(16), token: 1, leaseMs: 1000, policy });
+    const sent = JSON.stringify(body)?.replace('KEY', key).replace('LEASE', lease);
+    const response = await fetch(url + path, { method, headers, body: sent });
     let text = '';
     for await (const chunk of response.body ?? []) {
       text += Buffer.from(chunk);

@@ -211,7 +211,7 @@ const EXTRAS = {
     write: (site) => {
       const load = (state: string, letter: string, key: string, timeMs = site.laterMs): Words => [
         ...['memdb.load', QUEUE, state, idOf(letter), key, 2, site.laterMs, timeMs],
-        ...[`${MARK} ${letter}`, `error of ${MARK}`],
+        ...[`"${MARK} ${letter}"`, `error of ${MARK}`],
       ];
       return inSpace(
         site,

@@ -111,9 +111,9 @@ export interface ConnectOptions extends ClientOptions {
  */
 export interface OperationOptions {
   /** Milliseconds this operation may take, retries included. Default: the client's `timeoutMs`. */
-  readonly timeoutMs?: number | Duration;
+  readonly timeoutMs?: number | Duration | undefined;
   /** Makes the operation fail with `aborted`. A write that was already sent may still be applied; see `outcome`. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface ReadOptions extends OperationOptions {
@@ -147,6 +147,8 @@ export interface TryAddOptions extends OperationOptions {
 export interface KeysOptions extends OperationOptions {
   /** Lists only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key;
+  /** In a space, false lets each page show its own moment. By default all show one, or the listing fails with `snapshot-lost`. */
+  readonly snapshot?: boolean | undefined;
 }
 
 export interface EntriesOptions extends KeysOptions, ReadOptions {

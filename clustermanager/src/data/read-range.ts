@@ -30,6 +30,7 @@ export async function readRange(
     ...options,
     cursor: space === undefined ? cursorOf(context, options) : options.cursor,
     limit,
+    snapshot: false,
   });
   const rows: RangeRow<Uint8Array>[] = [];
   const beganAtMs = world.monotonicMs();
@@ -45,7 +46,8 @@ export async function readRange(
     rows.push(...page.rows);
     bytes += pageBytes;
     ({ cursor } = range);
-  } while (bytes < JOINED_BYTES_MIN && hasTime());
+    // The rows of a space come from one moment.
+  } while (bytes < (space === undefined ? JOINED_BYTES_MIN : 1) && hasTime());
   budget.reserve(exchange, bytes);
   return { rows, cursor };
 }

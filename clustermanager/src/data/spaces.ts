@@ -1,4 +1,4 @@
-import type { OperationOptions, RangeOptions } from '@memdb/client';
+import type { OperationOptions, RangeOptions, SpaceSize } from '@memdb/client';
 import type { Principal } from '../auth/tokens.js';
 import { lifetimeOf, type RequestedExpiry } from '../requests/expiry.js';
 import { type DataContext, getDataClient } from './data-context.js';
@@ -16,16 +16,16 @@ export async function listSpaces(
   return { names: rows.filter(({ collection }) => collection === 'space').map(({ key }) => key), cursor };
 }
 
-/** An absent space has neither keys nor an expiry. */
+/** An absent space has no keys, jobs, receipts or expiry. */
 export async function describeSpace(
   context: DataContext,
   principal: Principal,
   name: Uint8Array,
   options?: OperationOptions,
-): Promise<{ readonly keys: number; readonly bytes: number; readonly expiresAt: Date | undefined }> {
+): Promise<Required<SpaceSize> & { readonly expiresAt: Date | undefined }> {
   const space = (await getDataClient(context, principal)).space(name);
   const [size, expiresAt] = await Promise.all([space.size(options), space.expiresAt(options)]);
-  return { ...size, expiresAt };
+  return { jobs: 0, receipts: 0, ...size, expiresAt };
 }
 
 /** Without an expiry, the space stays. Returns whether it exists. */

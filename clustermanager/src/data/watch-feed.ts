@@ -1,4 +1,4 @@
-import type { CollectionEvent, KeyWatch, WatchEvent } from '@memdb/client';
+import type { ChangesBatch, CollectionEvent, KeyWatch, SpaceChanges, WatchEvent } from '@memdb/client';
 import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
 import type { DataContext } from './data-context.js';
@@ -16,15 +16,36 @@ export interface WatchReader {
   readonly token: string | undefined;
 }
 
-/**
- * The events of a watch, in batches, until the bearer token is invalid or the manager stops. Each batch reserves
- * memory until the next is requested, which bounds the memory of slow readers. Throws ApiError and MemDbError.
- */
-export async function* streamWatchBatches(
+/** What a batch has of each key. */
+type Payload = Partial<Record<'keyBytes' | 'bytes', Uint8Array | undefined>>;
+
+export function streamWatchBatches(
   context: DataContext,
   watch: KeyWatch<WatchEvent | CollectionEvent>,
-  { exchange, token }: WatchReader,
+  reader: WatchReader,
 ): AsyncGenerator<readonly (WatchEvent | CollectionEvent)[], void, undefined> {
+  return streamBatches(context, watch, watch.batches(), (events) => events, reader);
+}
+
+export function streamChanges(
+  context: DataContext,
+  changes: SpaceChanges,
+  reader: WatchReader,
+): AsyncGenerator<ChangesBatch, void, undefined> {
+  return streamBatches(context, changes, changes, ({ puts }) => puts, reader);
+}
+
+/**
+ * The batches of a watch, until the bearer token is invalid or the manager stops. Each batch reserves
+ * memory until the next is requested, which bounds the memory of slow readers. Throws ApiError and MemDbError.
+ */
+async function* streamBatches<Batch>(
+  context: DataContext,
+  watch: { return(): Promise<unknown> },
+  batches: AsyncIterable<Batch>,
+  eventsOf: (batch: Batch) => readonly Payload[],
+  { exchange, token }: WatchReader,
+): AsyncGenerator<Batch, void, undefined> {
   const { budget, turns, watchChecks } = context;
   let ending: ApiError | undefined;
   const check = (): void => {
@@ -47,7 +68,8 @@ export async function* streamWatchBatches(
   watchChecks.add(check);
   check();
   try {
-    for await (const events of watch.batches()) {
+    for await (const batch of batches) {
+      const events = eventsOf(batch);
       check();
       if (ending !== undefined) break;
       const bytes = events.reduce(
@@ -56,7 +78,7 @@ export async function* streamWatchBatches(
       );
       budget.reserveIfLarge(holder(), events.length * EVENT_BYTES + PAYLOAD_COPIES_IN_MEMORY * bytes);
       if (events.length > EVENTS_WITHOUT_YIELD_MAX) await turns.next();
-      yield events;
+      yield batch;
       release();
     }
   } finally {

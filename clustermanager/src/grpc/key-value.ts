@@ -40,7 +40,7 @@ import {
   type StampSchema,
 } from './generated/memdb_pb.js';
 import { expiresAtOf, ttlMsOf } from './times.js';
-import { watchCall } from './watch.js';
+import { changesCall, watchCall } from './watch.js';
 
 /** Implements the gRPC `KeyValue` service. Each method maps to an operation of MemDB's client. */
 export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
@@ -136,6 +136,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return {};
     },
     watch: (request, call) => watchCall(context, request, call),
+    changes: (request, call) => changesCall(context, request, call),
     range: async ({ prefix, start, end, reverse, limit, cursor, delimiter, keysOnly, space }, call) => {
       const bounds = { prefix, start, end: end.length === 0 ? undefined : end, cursor, delimiter };
       const page = await readRange(context, rangeCallerOf(call, space), {
@@ -157,10 +158,17 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return { names: [...page.names], cursor: page.cursor ?? '' };
     },
     getSpace: async ({ name }, call) => {
-      const { keys, bytes, expiresAt } = await describeSpace(context, principalOfCall(call), name, timeoutOf(call));
+      const { keys, bytes, jobs, receipts, expiresAt } = await describeSpace(
+        context,
+        principalOfCall(call),
+        name,
+        timeoutOf(call),
+      );
       return {
         keys: BigInt(keys),
         bytes: BigInt(bytes),
+        jobs: BigInt(jobs),
+        receipts: BigInt(receipts),
         ...(expiresAt && { expiresAt: timestampFromDate(expiresAt) }),
       };
     },

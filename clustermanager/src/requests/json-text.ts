@@ -25,6 +25,11 @@ export const JSON_LIMITS = {
     ...{ itemsMax: JSON_VALUE_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'outer' },
     advice: 'Send a larger value as the body of PUT /v1/kv/{key}.',
   },
+  job: {
+    ...{ itemsMax: JSON_VALUE_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'outer' },
+    advice: 'Store large data under a key, and give the job that key.',
+  },
+  query: { itemsMax: 100, outerItemsMax: 100, exact: 'outer', advice: 'An index has up to eight fields.' },
   command: { ...COMMAND_LIMITS, outerItemsMax: JSON_COMMAND_ITEMS_MAX, advice: 'Split the command.' },
   commands: { ...COMMAND_LIMITS, outerItemsMax: BATCH_OPERATIONS_MAX, advice: 'Send fewer commands at once.' },
 } as const satisfies Record<string, JsonLimits>;

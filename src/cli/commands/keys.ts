@@ -108,6 +108,7 @@ async function* pagesOf(place: Place, options: KeysOptions): AsyncGenerator<read
   // One key more shows whether the list is complete.
   const terms = { prefix, start, end, reverse, delimiter, limit: limit === undefined ? undefined : limit + 1 };
   const range = (space ? client.space(space) : client.database(database)).rangeBytes({
+    snapshot: false,
     ...terms,
     values: false,
     timeoutMs,

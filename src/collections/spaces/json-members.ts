@@ -84,6 +84,11 @@ export function membersOf(json: string): Members | undefined {
   return end !== FAILED && afterSpace(json, end) === json.length ? members : undefined;
 }
 
+export function isJson(text: string): boolean {
+  const end = afterValue(text, afterSpace(text, 0), []);
+  return end !== FAILED && afterSpace(text, end) === text.length;
+}
+
 /** Whether the text is one JSON string, number, boolean or null, without white space around it. */
 export function isScalar(json: string): boolean {
   return (json.charCodeAt(0) === QUOTE ? afterString(json, 0) : afterMatch(LITERAL, json, 0)) === json.length;

@@ -26,7 +26,7 @@ const START_BYTES = 3;
 const JOB_BYTES = 64;
 const BACKOFF_MS_MAX = 3_600_000;
 const REAPED_MAX = 256;
-export const LEASE_ENDED = 'Its worker has not renewed the lease. It may have died, or stalled.';
+const LEASE_ENDED = 'Its worker has not renewed the lease. It may have died, or stalled.';
 
 /** A job without its data. Text has one character for each byte. */
 export interface JobHead {

@@ -1,4 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
+import { FORMAT_OLDEST } from '../../../src/model/cluster-format.js';
 import { BackupStage } from '../../backup/backup-stage.js';
 import type { SimClusterOptions } from '../../harness/simulator/world/sim-cluster.js';
 
@@ -19,4 +20,31 @@ export async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
   const found: Item[] = [];
   for await (const item of items) found.push(item);
   return found;
+}
+
+/** How many moments of spaces the running nodes keep. */
+export function pinsIn({ cluster, world }: BackupStage): number {
+  const running = cluster.names.filter((name) => world.isRunning(name));
+  return running.reduce(
+    (sum, name) => sum + (cluster.node(name).replication?.serial.coordinator.options.commands.pins.size ?? 0),
+    0,
+  );
+}
+
+/** The node that keeps a moment. */
+export function pinningNode({ cluster }: BackupStage): string {
+  const hasPin = (name: string) => cluster.node(name).replication?.serial.coordinator.options.commands.pins.size;
+  return cluster.names.find(hasPin) as string;
+}
+
+/** Options for a cluster of the previous format, and a function that upgrades it. */
+export function beforeUpgrade(): { options: Partial<SimClusterOptions>; upgrade(stage: BackupStage): Promise<void> } {
+  const formats = new Map([['n3', FORMAT_OLDEST]]);
+  const upgrade = async (stage: BackupStage): Promise<void> => {
+    formats.clear();
+    stage.cluster.stop('n3');
+    stage.cluster.start(['n3']);
+    while (stage.db.topology?.format === FORMAT_OLDEST) await stage.pause(100);
+  };
+  return { options: { nodes: 3, formats }, upgrade };
 }

@@ -6,7 +6,7 @@ import { commit, type Plain, SpaceRounds, type Words } from './space-rounds.js';
 const enqueue = (data: string, key = '', ifWaiting = 'append', delayMs = 0): Words => [
   'memdb.enqueue',
   'q',
-  data,
+  JSON.stringify(data),
   'px',
   delayMs,
   key,
@@ -17,7 +17,7 @@ function take(space: SpaceRounds, most = 100, { perSpace = 0, attempts = 3 } = {
   const [token, ...items] = space.one('memdb.take', 'q', most, 1000, perSpace, attempts, 100);
   return Array.from({ length: items.length / 5 }, (_, at) => {
     const [id, attempt, firstDueMs, key, data] = items.slice(5 * at);
-    return { id, attempt, firstDueMs, key, data, lease: [id, token] };
+    return { id, attempt, firstDueMs, key, data: JSON.parse(data), lease: [id, token] };
   });
 }
 
@@ -35,7 +35,7 @@ function listed(space: SpaceRounds, state: string, most = 7): Plain[] {
         attempts,
         firstDueMs,
         timeMs,
-        data,
+        data: JSON.parse(data),
         error,
       })),
     );
@@ -155,7 +155,7 @@ test('jobs leave no change and break no guard', (t) => {
   const [[token], guard] = space.run(['memdb.changes', '', '', 10, 1], ['memdb.guard']);
   space.one(...enqueue('1'));
   space.one('memdb.done', 'q', ...take(space)[0].lease);
-  t.deepEqual(space.run(['memdb.unchanged', ...guard], ['memdb.changes', '', token, 10, 1])[0].slice(4), [[], []]);
+  t.deepEqual(space.run(['memdb.unchanged', ...guard], ['memdb.changes', '', token, 10, 1])[0].slice(4), [[], [], 0]);
 });
 
 test('ids differ between spaces at the same version', (t) => {
@@ -164,7 +164,18 @@ test('ids differ between spaces at the same version', (t) => {
 
 test('held jobs pause no other, can be cancelled, and go on in the order of their key', (t) => {
   const space = new SpaceRounds();
-  const load = (id: string, key: string) => ['memdb.load', 'q', 'held', id.repeat(16), key, 2, 500, 700, id, 'earlier'];
+  const load = (id: string, key: string) => [
+    'memdb.load',
+    'q',
+    'held',
+    id.repeat(16),
+    key,
+    2,
+    500,
+    700,
+    `"${id}"`,
+    'earlier',
+  ];
   space.one(...commit(load('c', 'k'), load('a', 'k'), load('b', 'gone'), enqueue('new', 'k')));
   const [fresh, ...others] = take(space);
   t.deepEqual([fresh.data, others, space.one('memdb.cancel', 'q', 'gone')], ['new', [], 1]);
@@ -179,7 +190,7 @@ test('held jobs pause no other, can be cancelled, and go on in the order of thei
 test('a job is loaded once in whatever state it is by then, and the root has the age of the oldest that is stopped', (t) => {
   const space = new SpaceRounds();
   const load = (id: string, state: string, dueMs: number) =>
-    space.one('memdb.load', 'q', state, id.repeat(16), '', 0, dueMs, dueMs, id, '');
+    space.one('memdb.load', 'q', state, id.repeat(16), '', 0, dueMs, dueMs, `"${id}"`, '');
   const loadAll = () => [load('a', 'held', 700), load('b', 'held', 500), load('c', 'failed', 600)];
   const oldest = () => space.collection?.jobs?.queues[0].stoppedDueMs;
   loadAll();
@@ -220,6 +231,7 @@ test('what is beyond a limit is refused', (t) => {
   const space = new SpaceRounds();
   t.regex(space.one(...enqueue('x'.repeat(JOB_LIMITS.dataBytes + 1))), /^TOOLARGE The data/);
   t.regex(space.one(...enqueue('x', 'k'.repeat(257))), /^TOOLARGE The key/);
+  t.regex(space.one('memdb.enqueue', 'q', 'text', 'px', 0, '', 'append'), /^ERR the data of a job is JSON/);
   const into = (queue: string) => space.one('memdb.enqueue', queue, '1', 'px', 0, '', 'append');
   t.regex(into('q'.repeat(201)), /^TOOLARGE The name/);
   for (let at = 0; at < 32; at++) t.is(into(`q${at}`).length, 16);

@@ -2,6 +2,7 @@ import './unexpected-errors.js';
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
+import { SILENCE_MS_MAX } from '@memdb/clustermanager/parts/api/data/event-streams.js';
 import { RefusedLogins } from '@memdb/clustermanager/parts/auth/refused-logins.js';
 import { Sessions } from '@memdb/clustermanager/parts/auth/sessions.js';
 import { Tokens, tokenSourcesOf } from '@memdb/clustermanager/parts/auth/tokens.js';
@@ -94,6 +95,8 @@ export function managerApp(
     wallMs: () => 1_800_000_000_000 + clock.nowMs,
     monotonicMs: () => clock.nowMs,
     after: (delayMs: number, callback: () => void) => {
+      // An idle stream of events would get its comment at once, and for ever.
+      if (delayMs === SILENCE_MS_MAX) return () => {};
       clock.nowMs += delayMs;
       setImmediate(callback);
       return () => {};

@@ -8,7 +8,7 @@ const fill = (value: string) => ['mset', ...KEYS.flatMap((key) => [key, value.re
 
 /** Pins the space, and logs in at the node that has the pin. */
 async function pin(stage: SpaceStage, space = 'acme') {
-  const [[node, id]] = (await stage.read(space, 'memdb.pin')) as number[][];
+  const [[, , node, id]] = (await stage.read(space, 'memdb.pin')) as number[][];
   const name = stage.cluster.members.find((one) => stage.cluster.node(one).replication?.self === node) as string;
   stage.login(name);
   const read = (...lines: (string | string[])[]) =>
@@ -59,5 +59,5 @@ test('the number of pins is bounded', async (t) => {
   const stage = new SpaceStage();
   await stage.write('acme', 'set k 1');
   const replies = await Promise.all(Array.from({ length: PINS_MAX + 5 }, () => stage.read('acme', 'memdb.pin')));
-  t.is(replies.filter(([reply]) => reply === null).length, 5);
+  t.is(replies.filter(([reply]) => (reply as unknown[]).length === 2).length, 5);
 });

@@ -160,6 +160,19 @@ async function useAll(t: ExecutionContext, transport: Transport, prefix: string)
     t.deepEqual([event.kind, event.key], [Kind.DELETE, b]);
   }
   t.is((await t.throwsAsync<Error & { code: Code }>(watch('no token').next()))?.code, Code.InvalidArgument);
+  const space = Buffer.from(`${prefix}space`);
+  await db.set({ space, key: a, value: next });
+  const [whole, ...none] = await Array.fromAsync(db.changes({ space }));
+  t.like(
+    [whole, none.length],
+    [{ isWhole: true, cleared: [{ after: undefined }], puts: [{ key: a, value: next }] }, 0],
+  );
+  const live = db
+    .changes({ space, since: whole.token, live: true }, { signal: stopper.signal })
+    [Symbol.asyncIterator]();
+  t.like((await live.next()).value, { isWhole: true, puts: [] });
+  await db.dropSpace({ name: space });
+  t.is((await live.next()).value.cleared.length, 1);
   stopper.abort();
   const error = await t.throwsAsync<
     Error & { code: Code; findDetails: (of: typeof FailureSchema) => { code: string }[] }

@@ -36,7 +36,7 @@ grep ^REDIS_URL=rediss: trial.env
 env -u MEMDB_URL ${block('guide/first-program#store-and-read', 2)} | grep -x Ada
 (cd /opt/memdb; unset MEMDB_URL MEMDB_AUTH_KEYS_FILE; node --input-type=module) ${input(block('guide/first-program#test-your-program'))}
 ${block('guide/first-program#look-at-the-data')}
-says '^making the report$' ${block('guide/recipes#a-scheduled-job', -1)}
+says '^making the report$' ${block('guide/recipes#one-run-among-several-machines', -1)}
 says 10.0.0.3:26379 ${block('guide/other-clients#redis-clients', -1)}
 ${block('guide/other-clients#a-cache')}
 

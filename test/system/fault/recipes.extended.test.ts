@@ -55,7 +55,8 @@ test("the guide's recipes work or change nothing in a full application with a de
     else t.regex(stderr, /memory-full|OOM/, recipe.file);
   }
   t.deepEqual([await userOf('known'), await userOf('made-up')], ['grace', undefined]);
-  const job = /memdb (.*) -- echo/.exec(block('guide/recipes#a-scheduled-job', -1))?.[1].split(' ') ?? [];
+  const job =
+    /memdb (.*) -- echo/.exec(block('guide/recipes#one-run-among-several-machines', -1))?.[1].split(' ') ?? [];
   const operator = { MEMDB_URL: cluster.adminUrl, MEMDB_AUTH_KEYS_FILE: join(cluster.directory, 'keys.toml') };
   const startJob = () => runMemDb(t, [...job, '--timeout', '30s', '--', 'true'], { directory, environment: operator });
   const starts = [...(await Promise.all([startJob(), startJob()])), await startJob()];

@@ -8,6 +8,8 @@ interface CallRules {
   readonly names: readonly string[];
   /** If the call has no choice of consistency: the levels that it meets anyway. */
   readonly met?: readonly ConsistencyLevel[];
+  /** False if `ADVICE`, which is about calls on keys, would mislead. */
+  readonly isOfKeys?: false;
 }
 
 const EXPIRY = ['ttlMs', 'expiresAt'] as const;
@@ -55,6 +57,13 @@ export type CallKind =
   | 'an add to a counter'
   | 'tryAdd'
   | 'a lock'
+  | 'changes'
+  | 'a range of rows'
+  | 'count'
+  | 'prepare'
+  | 'enqueue'
+  | 'queue'
+  | 'a worker'
   | 'this call';
 
 const RULES: Readonly<Record<CallKind, CallRules>> = {
@@ -66,10 +75,10 @@ const RULES: Readonly<Record<CallKind, CallRules>> = {
   change: { names: ['consistency', 'attempt'], met: UP_TO_SERIAL },
   'a call on a collection': { names: ['consistency'], met: UP_TO_SERIAL },
   'a transaction': { names: ['consistency'], met: UP_TO_SERIAL },
-  'a listing': { names: ['prefix', 'consistency'], met: UP_TO_QUORUM },
-  entries: { names: ['prefix', 'cursor', 'skipCollections', 'consistency'] },
+  'a listing': { names: ['prefix', 'snapshot', 'consistency'], met: UP_TO_QUORUM },
+  entries: { names: ['prefix', 'cursor', 'skipCollections', 'snapshot', 'consistency'] },
   'a range': {
-    names: ['prefix', 'start', 'end', 'reverse', 'limit', 'cursor', 'delimiter', 'values', 'consistency'],
+    names: ['prefix', 'start', 'end', 'reverse', 'limit', 'cursor', 'delimiter', 'values', 'snapshot', 'consistency'],
     met: UP_TO_QUORUM,
   },
   deleteRange: { names: ['prefix', 'start', 'end', 'consistency'] },
@@ -78,6 +87,13 @@ const RULES: Readonly<Record<CallKind, CallRules>> = {
   'an add to a counter': { names: ['consistency', 'attempt'] },
   tryAdd: { names: ['max', 'consistency', 'attempt'], met: UP_TO_SERIAL },
   'a lock': { names: ['leaseMs', 'consistency'], met: UP_TO_SERIAL },
+  changes: { names: ['prefix', 'since', 'live', 'values'], isOfKeys: false },
+  'a range of rows': { names: ['start', 'end', 'reverse', 'limit', 'cursor', 'snapshot'], isOfKeys: false },
+  count: { names: ['start', 'end'], isOfKeys: false },
+  prepare: { names: ['prune', 'rewrite'], isOfKeys: false },
+  enqueue: { names: ['delayMs', 'at', 'key', 'ifWaiting'], isOfKeys: false },
+  queue: { names: ['attempts', 'backoffMs', 'perSpace'], isOfKeys: false },
+  'a worker': { names: ['concurrency', 'leaseMs', 'onError'], isOfKeys: false },
   'this call': { names: [] },
   connect: { names: Object.keys(OF_CONNECT) },
 };
@@ -100,7 +116,10 @@ export function checkOptions(call: CallKind, options: object | undefined): void 
     if (name !== 'timeoutMs' && name !== 'signal' && !names.includes(name) && options[name as never] !== undefined)
       throw badArgument(refusalOf(call, name));
   }
-  const { consistency }: ClientOptions = options;
+  const { consistency, snapshot }: ClientOptions & { snapshot?: unknown } = options;
+  // A space has taken the option out.
+  if (snapshot !== undefined && snapshot !== false)
+    throw badArgument('only the keys of a space can be read from one moment, so snapshot must be false or left out.');
   if (consistency !== undefined && met?.includes(consistency) === false)
     throw badArgument(`${call} cannot give the consistency '${consistency}'. ${CONSISTENCY_ADVICE}`);
 }
@@ -128,7 +147,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['keyPrefix', 'Only connect takes it. A listing takes prefix.'],
   ['key', 'Keys are selected by prefix, not by key: pass { prefix }, and skip the longer keys.'],
   ['cursor', 'Only entries and range take it.'],
-  ['leaseMs', 'Only locks and elections have a lease. A value expires by ttlMs.'],
+  ['leaseMs', 'Only locks, elections and workers have a lease. A value expires by ttlMs.'],
   ['token', 'It continues a session in connect. No write checks a fencing token.'],
   ['replies', 'Only quorumGet takes it. Pass consistency.'],
   ['from', 'Only watch takes it. Use the cursor of entries, or the start of a range.'],
@@ -152,10 +171,17 @@ const FOREIGN_OPTIONS: readonly (readonly [names: RegExp, advice: string])[] = [
 
 function refusalOf(call: CallKind, name: string): string {
   const taken = [...RULES[call].names.filter((one) => !OF_TOOLS.includes(one)), 'timeoutMs', 'signal'].join(', ');
+  const adviceOnName = RULES[call].isOfKeys === false ? undefined : ADVICE.get(name);
   if (ALL_NAMES.includes(name))
-    return `${call} does not take the option ${name}. ${ADVICE.get(name) ?? `It takes ${taken}.`}`;
+    return `${call} does not take the option ${name}. ${adviceOnName ?? `It takes ${taken}.`}`;
   const [, advice] = FOREIGN_OPTIONS.find(([foreign]) => foreign.test(name)) ?? [];
   if (advice !== undefined) return `there is no option ${name}; ${advice}.`;
   const meant = nearest(name, [...RULES[call].names, ...ALL_NAMES]);
   return `there is no option ${name}; ${meant === undefined ? `known are ${taken}` : `did you mean ${meant}?`}`;
+}
+
+/** Throws MemDbError. */
+export function flagOf(option: string, given: boolean | undefined, byDefault: boolean): boolean {
+  if (given === undefined || typeof given === 'boolean') return given ?? byDefault;
+  throw badArgument(`${option} is true or false, not ${JSON.stringify(String(given))}.`);
 }

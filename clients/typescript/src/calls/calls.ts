@@ -9,7 +9,7 @@ import {
 } from '@memdb/protocol';
 import type { Session } from '../connection/session.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
-import type { Reservation } from '../dispatch/reservation.js';
+import { Reservation } from '../dispatch/reservation.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { Key, OperationOptions, QuorumGetOptions, SetOptions, Settings, Value } from '../options.js';
 import { type Domain, Kind } from '../order/place.js';
@@ -18,7 +18,7 @@ import { CallContext, type RelayedAttempt } from '../request/call-context.js';
 import { abortedBeforeStartError, closedError, clusterResetError, tooManyWatchesError } from '../request/failures.js';
 import { SET, SerialKeyRequest } from '../request/key-requests.js';
 import type { ManyResult } from '../request/many-result.js';
-import type { Owners, Request } from '../request/request.js';
+import { type Owners, PING, type Request } from '../request/request.js';
 import { ownBytesOf } from '../request/text.js';
 import { beginCall, failCall, isTraced } from '../request/tracing.js';
 import { parseOperationId } from '../retry/operation-ids.js';
@@ -61,6 +61,11 @@ export class Calls {
   /** What the cluster's format allows. */
   get can(): Capabilities {
     return this.#dispatcher.routes?.can ?? capabilitiesOf(0);
+  }
+
+  /** Resolves once `can` is that of the cluster; undefined if it is. */
+  learnFormat(context: CallContext): Promise<unknown> | undefined {
+    return this.#dispatcher.routes === undefined ? this.send(PING, context) : undefined;
   }
 
   get session(): Session {
@@ -288,6 +293,13 @@ export class Calls {
     const { calls } = this.#dispatcher;
     const queue = calls.order.find(domain, calls.queueHashOf(key, calls.queueHashOf(root)));
     return queue !== undefined && reservation.placeIn(queue)?.earlier !== undefined;
+  }
+
+  /** Whether a write that was made before this reservation, to its space or atomic database, is unfinished. */
+  followsWrite(reservation: Reservation): boolean {
+    for (let place = reservation.earlier; place !== undefined; place = place.earlier)
+      if (place.kind === Kind.limited || (place.call instanceof Reservation && place.call.hasKeys)) return true;
+    return false;
   }
 
   /** Whether the one queue of a domain has a reservation. */

@@ -1,23 +1,16 @@
-import { keyHash, MemDbError, Namespace, type WatchNews, WatchState } from '@memdb/protocol';
+import { Namespace, type WatchNews, WatchState } from '@memdb/protocol';
 import type { WatchOptions } from '../options.js';
 import { Domain } from '../order/place.js';
 import type { ClientPorts } from '../ports.js';
-import type { CallContext, Lane } from '../request/call-context.js';
-import { abortedBeforeStartError, badArgument } from '../request/failures.js';
-import { backoffMs, pause } from '../request/retry.js';
-import { withCall } from '../request/tracing.js';
-import { checkSignal, prefixOf } from './arguments.js';
+import type { Lane } from '../request/call-context.js';
+import { badArgument } from '../request/failures.js';
+import { prefixOf } from './arguments.js';
 import { checkOptions } from './call-options.js';
 import type { Calls } from './calls.js';
-import { checkTimeoutMs } from './settings.js';
+import { Poller } from './poller.js';
 import { type CollectionEvent, toWatchEvent, type WatchEvent } from './watch-event.js';
-import type { SendPoll, WatchSource } from './watch-source.js';
+import type { WatchSource } from './watch-source.js';
 
-/** Extra time that a node gets to answer a long poll, beyond the wait that the request asks for. */
-const LONG_POLL_GRACE_MS = 5000;
-/** The initial and the maximum back-off after a failure. */
-const BACKOFF_FIRST_MS = 20;
-const BACKOFF_MAX_MS = 1000;
 const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
 /**
@@ -33,23 +26,10 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   readonly #ports: ClientPorts;
   readonly #state: WatchState;
   readonly #source: WatchSource;
-  readonly #signal: AbortSignal | undefined;
-  /** Of its requests, which keep no order with the program's calls. */
-  readonly #context: CallContext;
-  readonly #timeoutMs: number;
-  /**
-   * Selects the node to poll. It starts as a hash of the prefix, so that watches of one prefix share a node, which
-   * reads each changed key once for all of them.
-   */
-  #partition: number;
+  readonly #poller: Poller;
   #events: readonly WatchNews[] = [];
   #index = 0;
   #token: string;
-  #isEnded = false;
-  /** Whether a node has answered this watch yet. Until then polls do not wait, so a bad resume token fails fast. */
-  #isAnswered = false;
-  /** Aborted to cancel the watch's current long poll or back-off. */
-  readonly #stopper: AbortController = new AbortController();
   /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
   #lastNextCall: Promise<unknown> = Promise.resolve();
 
@@ -59,28 +39,24 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
   /** Only a program's watch from `now` contacts the cluster at once. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions, source: WatchSource, lane?: Lane) {
     checkOptions('a watch', options);
-    const { from, counters = false, collections = false, holdCalls = true, signal, timeoutMs } = options;
+    const { from, counters = false, collections = false, holdCalls = true, signal } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
     if (typeof collections !== 'boolean') throw badArgument('collections is true or false.');
     if (typeof holdCalls !== 'boolean') throw badArgument('holdCalls is true or false.');
-    if (signal !== undefined) checkSignal(signal);
     const prefix = prefixOf(options);
     this.#calls = calls;
     this.#ports = ports;
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined, collections);
     this.#token = this.#state.token;
     this.#source = source;
-    this.#context = calls.context('this call').with({ signal: this.#stopper.signal, isOrdered: false, lane });
-    this.#signal = signal;
-    this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
-    this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
+    this.#poller = new Poller(calls, ports, 'watch', prefix, options, lane);
     if (this.#token === 'now' && lane === undefined && signal?.aborted !== true)
       this.#lastNextCall = this.#takePlace(holdCalls && !calls.isClosed);
   }
 
   /** Asks where the logs end. If that takes too long, or fails, the moment of the call is lost, and the watch begins with a gap. */
   async #takePlace(holdsCalls: boolean): Promise<void> {
-    using hold = holdsCalls ? this.#calls.reserveIn(Domain.watches, this.#context) : undefined;
+    using hold = holdsCalls ? this.#calls.reserveIn(Domain.watches, this.#poller.context) : undefined;
     const { clock } = this.#ports;
     const lostMs = clock.monotonicMs() + this.#calls.timeoutOf(undefined) / 2;
     const giveUp = (): void => {
@@ -105,8 +81,8 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
 
   next(): Promise<IteratorResult<Event, undefined>> {
     return this.#runAfterPreviousCall(async () => {
-      while (this.#isActive() && this.#index === this.#events.length) await this.#fetchEvents();
-      const news = this.#isEnded ? undefined : this.#events[this.#index++];
+      while (this.#poller.isActive() && this.#index === this.#events.length) await this.#fetchEvents();
+      const news = this.#poller.isEnded ? undefined : this.#events[this.#index++];
       if (news === undefined) return ITERATION_DONE;
       this.#token = news.token;
       return { done: false, value: toWatchEvent(news) as Event };
@@ -119,8 +95,8 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
    */
   async *batches(): AsyncGenerator<Event[], void, undefined> {
     const take = async (): Promise<Event[] | undefined> => {
-      if (this.#isActive() && this.#index === this.#events.length) await this.#fetchEvents();
-      if (!this.#isActive()) return undefined;
+      if (this.#poller.isActive() && this.#index === this.#events.length) await this.#fetchEvents();
+      if (!this.#poller.isActive()) return undefined;
       const events = this.#events.slice(this.#index).map(toWatchEvent) as Event[];
       this.#dropReply();
       return events;
@@ -135,8 +111,8 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
 
   /** Ends the watch and any pending `next()`; called by a `for await` that is left early. */
   async return(): Promise<IteratorResult<Event, undefined>> {
-    this.#isEnded = true;
-    this.#stopper.abort();
+    this.#poller.end();
+    this.#source.close?.();
     return ITERATION_DONE;
   }
 
@@ -154,12 +130,6 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     return result;
   }
 
-  /** Whether the watch is still running. Throws if the caller's abort signal has fired. */
-  #isActive(): boolean {
-    if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeStartError(this.#signal);
-    return !this.#isEnded;
-  }
-
   /** Drops the last reply, all of whose events have been delivered, and advances the resume token. */
   #dropReply(): void {
     this.#token = this.#state.token;
@@ -172,51 +142,7 @@ export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
     this.#earlyFailure = undefined;
     this.#dropReply();
     if (failure !== undefined) throw failure;
-    const stop = (): void => this.#stopper.abort();
-    this.#signal?.addEventListener('abort', stop);
-    try {
-      this.#events = await this.#poll(onRetry);
-    } finally {
-      this.#signal?.removeEventListener('abort', stop);
-    }
-  }
-
-  /** Polls one node after another until one answers, or the watch is stopped. */
-  async #poll(onRetry: (() => void) | undefined): Promise<WatchNews[]> {
-    const { clock, timers, random } = this.#ports;
-    const { signal } = this.#stopper;
-    const endMs = clock.monotonicMs() + this.#timeoutMs;
-    for (let failures = 0; !signal.aborted; failures++) {
-      const leftMs = endMs - clock.monotonicMs();
-      const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
-      const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + LONG_POLL_GRACE_MS)));
-      const context = this.#context.with({ timeoutMs, waitsForMajority: false });
-      try {
-        const reply = await this.#source(request, this.#senderWithin(context), context);
-        this.#isAnswered = true;
-        return this.#state.take(reply);
-      } catch (error) {
-        if (!(error instanceof MemDbError)) throw error;
-        if (error.code === 'client-closed') this.#isEnded = true;
-        if (signal.aborted || this.#isEnded) break;
-        const pauseMs = backoffMs(failures, BACKOFF_FIRST_MS, BACKOFF_MAX_MS, random);
-        if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw withCall(error, 'watch', undefined);
-        this.#partition++;
-        onRetry?.();
-        await pause(timers, pauseMs, signal);
-      }
-    }
-    return [];
-  }
-
-  #senderWithin(context: CallContext): SendPoll {
-    const target = { kind: 'partition', partition: this.#partition } as const;
-    return (opcode, body, read) =>
-      this.#calls.sendLongPoll(
-        { opcode, body, target, isLongPoll: true, read },
-        context,
-        this.#stopper,
-        !this.#isAnswered,
-      );
+    const reply = await this.#poller.run((waitMs) => this.#state.request(waitMs), this.#source, onRetry);
+    if (reply !== undefined) this.#events = this.#state.take(reply);
   }
 }

@@ -8,11 +8,11 @@ export type FetchPage<Item, Place> = (
 const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
 /**
- * An async iterator that fetches one page of items at a time. Nodes keep no state between pages, so leaving the loop
- * early costs nothing. After an error, calling `next()` again continues where the scan stopped.
+ * An async iterator that fetches one page of items at a time. After an error, calling `next()` again continues where the scan stopped.
  */
 export class Scan<Item, Place> implements AsyncIterableIterator<Item, undefined> {
   readonly #fetchPage: FetchPage<Item, Place>;
+  readonly #close: (() => void) | undefined;
   #items: readonly Item[] = [];
   #index = 0;
   /** The cursor of the next page to fetch; undefined once the last page has arrived. */
@@ -20,7 +20,9 @@ export class Scan<Item, Place> implements AsyncIterableIterator<Item, undefined>
   /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
   #lastNextCall: Promise<unknown> = Promise.resolve();
 
-  constructor(start: Place, fetchPage: FetchPage<Item, Place>) {
+  /** `close` is called if the loop is left early. */
+  constructor(start: Place, fetchPage: FetchPage<Item, Place>, close?: () => void) {
+    this.#close = close;
     this.#place = start;
     this.#fetchPage = fetchPage;
   }
@@ -37,6 +39,7 @@ export class Scan<Item, Place> implements AsyncIterableIterator<Item, undefined>
     this.#place = undefined;
     this.#items = [];
     this.#index = 0;
+    this.#close?.();
     return ITERATION_DONE;
   }
 

@@ -202,7 +202,7 @@ export function millisecondsInRange(
   );
 }
 
-function integerOptionInRange(
+export function integerOptionInRange(
   name: string,
   value: number | undefined,
   otherwise: number,

@@ -16,6 +16,8 @@ export interface PutEvent {
   readonly expiresAt: Date | undefined;
   /** The resume token: pass it as `from` to `db.watch` to resume after this event. */
   readonly token: string;
+  /** Only in the watch of a space: with this event, all that the watch has reported is a state which the space had. */
+  readonly isWhole?: true;
 }
 
 /** Watch event, only with the option `collections`: a key holds a hash, set, sorted set or list that was written. */
@@ -42,8 +44,9 @@ export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> 
  * `put` for every existing key follows. `synced`: that listing is complete, so a key that has had no event since the
  * gap does not exist.
  */
-export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token'>, undefined>> {
+export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token' | 'isWhole'>, undefined>> {
   readonly kind: 'gap' | 'synced';
+  readonly isWhole?: true;
   readonly token: string;
 }
 
@@ -51,6 +54,10 @@ export type WatchEvent = PutEvent | DeleteEvent | CollectionNotice | MarkEvent;
 
 export function toWatchEvent(news: WatchNews): WatchEvent | CollectionEvent {
   if (!('key' in news)) return news;
+  return news.isWhole ? { ...eventOfKey(news), isWhole: true } : eventOfKey(news);
+}
+
+function eventOfKey(news: Extract<WatchNews, { key: unknown }>): WatchEvent | CollectionEvent {
   const { key: keyBytes, value: bytes, collection, stamp, expiresAtMs, token } = news;
   const key = textOf(keyBytes);
   const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
@@ -65,19 +72,22 @@ export function toWatchEvent(news: WatchNews): WatchEvent | CollectionEvent {
 /** Converts a watch event to the JSON of `memdb watch --json` and `/v1/watch`. Binary data is put in base64 fields. */
 export function jsonOfEvent(
   event: WatchEvent | CollectionEvent,
-): Record<string, string | null | { counter: number; node: number }> {
-  const { kind, key, keyBytes, value, bytes, collection, stamp, expiresAt, token } = event;
-  if (key === undefined) return { kind, token };
-  const field = (name: string, text: string, given: Uint8Array): Record<string, string> =>
-    isUtf8(given) ? { [name]: text } : { [`${name}Base64`]: Buffer.from(given).toString('base64') };
-  const content = value === undefined ? {} : field('value', value, bytes);
+): Record<string, string | true | null | { counter: number; node: number }> {
+  const { kind, key, keyBytes, value, bytes, collection, stamp, expiresAt, token, isWhole } = event;
+  if (key === undefined) return { kind, token, ...(isWhole && { isWhole }) };
   return {
     kind,
-    ...field('key', key, keyBytes),
-    ...content,
+    ...jsonField('key', key, keyBytes),
+    ...(value === undefined ? {} : jsonField('value', value, bytes)),
     ...(collection === undefined ? {} : { collection }),
     stamp,
     expiresAt: expiresAt?.toISOString() ?? null,
     token,
+    ...(isWhole && { isWhole }),
   };
+}
+
+/** A field with the text, or one whose name ends in `Base64` if the bytes are no UTF-8. */
+export function jsonField(name: string, text: string, bytes: Uint8Array): Record<string, string> {
+  return isUtf8(bytes) ? { [name]: text } : { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
 }

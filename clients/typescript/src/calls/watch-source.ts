@@ -7,7 +7,11 @@ import type { ReadBody } from '../request/request.js';
 export type SendPoll = <Result>(opcode: Opcode, body: Uint8Array, read: ReadBody<Result>) => Promise<Result>;
 
 /** Fetches the next reply of a watch. After a failure it is called again with the same token. `context` is for other requests. */
-export type WatchSource = (request: WatchRequest, send: SendPoll, context: CallContext) => Promise<WatchReply>;
+export interface WatchSource {
+  (request: WatchRequest, send: SendPoll, context: CallContext): Promise<WatchReply>;
+  /** Frees what a node keeps for the next reply. */
+  readonly close?: () => void;
+}
 
 /** The source for keys and counters under their stored names. */
 export const pollLogs: WatchSource = (request, send) =>

@@ -1,5 +1,6 @@
 import { type ErrorCodeName, MemDbError, ProtocolError, type RespValue } from '@memdb/protocol';
 import { readOnlyReply } from '../calls/commands.js';
+import { indexErrorOf } from '../request/index-errors.js';
 import type { ReadBody } from '../request/request.js';
 import { isBytes, textOf } from '../request/text.js';
 
@@ -47,10 +48,22 @@ export function arrayOf<Item>(read: ReadReply<Item>): ReadReply<Item[]> {
 
 /** Reads an array in which two kinds of items alternate. */
 export function pairsOf<Pair>(read: (first: RespValue, second: RespValue) => Pair): ReadReply<Pair[]> {
+  return groupsOf(2, ([first, second]) => read(first, second));
+}
+
+type Fields = readonly [RespValue, RespValue, RespValue, RespValue, RespValue, RespValue, RespValue];
+
+/** Reads an array of up to seven fields, to be taken apart. It must have at least `count` of them. */
+export function fieldsOf(reply: RespValue, count: number): Fields {
+  return itemsOf(reply).length >= count ? (reply as unknown as Fields) : unexpected(`an array of ${count}`);
+}
+
+/** Reads an array in which each `count` items belong together. */
+export function groupsOf<Group>(count: number, read: (fields: Fields) => Group): ReadReply<Group[]> {
   return (reply) => {
     const items = itemsOf(reply);
-    if (items.length % 2 !== 0) unexpected('an array of pairs');
-    return Array.from({ length: items.length / 2 }, (_, at) => read(items[2 * at] ?? null, items[2 * at + 1] ?? null));
+    const groupAt = (at: number): Group => read(fieldsOf(items.slice(at * count, (at + 1) * count), count));
+    return Array.from({ length: Math.ceil(items.length / count) }, (_, at) => groupAt(at));
   };
 }
 
@@ -82,6 +95,10 @@ const CODES_BY_WORD: ReadonlyMap<string, ErrorCodeName> = new Map([
   ['BOUNDS', 'out-of-bounds'],
   ['OOM', 'memory-full'],
   ['LOADING', 'unavailable'],
+  ['FORMAT', 'not-supported'],
+  ['TOOLARGE', 'value-too-large'],
+  ['LEASE', 'lease-lost'],
+  ['TOOLATE', 'too-late'],
 ]);
 
 /** The error for the error reply of a command. A command that fails changes nothing. */
@@ -89,6 +106,8 @@ function errorOfReply(text: string): MemDbError {
   const [word = ''] = text.split(' ', 1);
   const codeOfWord = CODES_BY_WORD.get(word);
   if (codeOfWord !== undefined) return new MemDbError(codeOfWord, text.slice(word.length + 1));
+  const ofIndex = indexErrorOf(word, text.slice(word.length + 1));
+  if (ofIndex !== undefined) return ofIndex;
   const known = KNOWN_ERRORS.find(([start]) => text.startsWith(start));
   const [, code, message] = known ?? [text, 'bad-request', `The node refused the command: ${text}`];
   return new MemDbError(code, message, { outcome: 'not-applied', retryable: false, cause: new Error(text) });

@@ -1,22 +1,13 @@
-import {
-  byteText,
-  CHANGE_COMMAND,
-  encodeKeyChange,
-  MemDbError,
-  type RespValue,
-  viewOf,
-  type WireStamp,
-} from '@memdb/protocol';
+import { CHANGE_COMMAND, encodeKeyChange, type RespValue, viewOf, type WireStamp } from '@memdb/protocol';
 import {
   checkComparison,
   checkedKeys,
+  checkedOptions,
   checkedPairs,
   comparedValue,
   ownKey,
-  ownValue,
-  prefixOf,
 } from '../calls/arguments.js';
-import type { CallKind } from '../calls/call-options.js';
+import { type CallKind, checkOptions } from '../calls/call-options.js';
 import { type Change, type ChangeResult, changeReplyDecoder, checkedChange } from '../calls/change.js';
 import { KeyWatch } from '../calls/key-watch.js';
 import { hasTakenEffect } from '../calls/resolve.js';
@@ -60,26 +51,24 @@ import type { Version } from '../request/quorum-result.js';
 import type { ReadBody } from '../request/request.js';
 import { textOf } from '../request/text.js';
 import { beginCall, nameCalls, runCall } from '../request/tracing.js';
+import { atomicContextOf, atomicValues, BYTES, NOTHING, refusalOf, setCommand } from './atomic-values.js';
 import type { Keyspace } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
-import { EntryScan, type ListNames } from './entries.js';
-import type { StandardSchema } from './json-codec.js';
+import { EntryScan, type NameListing } from './entries.js';
+import { JsonCodec, type StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison } from './key-calls.js';
 import { runManyCommands } from './many-commands.js';
 import { checkedResults, failed, forManyKeys, type Outcome } from './many-keys.js';
-import type { QueryNames } from './names-page.js';
 import { checkedDeletion, type DeleteRangeOptions, deleteRange } from './ranges/delete-range.js';
 import type { RangeOptions } from './ranges/range-options.js';
-import { type RangeRow, RangeScan, readBytesRow, readTextRow } from './ranges/range-scan.js';
+import { type RangeRow, RangeScan, type RangeSource, readBytesRow, readTextRow } from './ranges/range-scan.js';
 import { atomicRanges } from './ranges/range-sources.js';
-import { CONDITIONAL, expiryWords, NO_KEYS, type RootKey, type Words } from './root-key.js';
+import { CONDITIONAL, NO_KEYS, type RootKey, type Words } from './root-key.js';
 import type { Transaction } from './transaction.js';
 import { TransactionCall } from './transaction-call.js';
-import type { ValueStore } from './value-store.js';
 
-const [TEXT, BYTES] = [replyReader(optional(readText)), replyReader(optional(readBytes))];
-const [BOOLEAN, NOTHING] = [replyReader(readBoolean), replyReader((): void => {})];
+const [TEXT, BOOLEAN] = [replyReader(optional(readText)), replyReader(readBoolean)];
 /** Their one request names them. */
 const DIRECT_CALLS: readonly string[] = ['get', 'getBytes', 'contains', 'set', 'delete'];
 
@@ -97,8 +86,10 @@ export abstract class AtomicKeys implements Keyspace {
     this.#root = root;
   }
 
-  /** Lists the names with a prefix, from a place on. */
-  protected abstract listNames(query: QueryNames, prefix: Uint8Array): ListNames;
+  /** Checks the options of a listing. With `parent`, its pages are steps of that running call. */
+  protected abstract listNames(options: KeysOptions, wantsValues: boolean, parent?: Reservation): NameListing;
+
+  protected abstract createRanges(): RangeSource;
 
   protected abstract createWatchSource(): WatchSource;
 
@@ -211,7 +202,10 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   async quorumGet(): Promise<never> {
-    throw this.#refusal('is replicated as a whole, so quorumGet cannot compare the replicas of a key. Use get.');
+    throw refusalOf(
+      this.#root,
+      'is replicated as a whole, so quorumGet cannot compare the replicas of a key. Use get.',
+    );
   }
 
   keys(options?: KeysOptions): Scan<string, Uint8Array> {
@@ -224,7 +218,7 @@ export abstract class AtomicKeys implements Keyspace {
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
     const root = this.#root;
-    return new JsonValues(this, root.client.updates, atomicRanges(root), this.#values(), schema);
+    return new JsonValues(this, root.client.updates, this.createRanges(), atomicValues(root), new JsonCodec(schema));
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -235,8 +229,12 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   entries(options: EntriesOptions = {}): EntryScan {
-    const context = this.#context('entries', options);
-    const list = this.listNames(this.#root.createSeries(context), prefixOf(options));
+    const { prefix, snapshot, timeoutMs, signal } = checkedOptions(options);
+    const context = this.#context('entries', { ...options, snapshot: undefined } as ReadOptions);
+    const list = this.listNames(
+      { ...('prefix' in options && { prefix }), snapshot, timeoutMs, signal } as KeysOptions,
+      true,
+    );
     // Redis clients can store the empty key, which `getMany` refuses.
     const getMany: Keyspace['getMany'] = (keys) =>
       forManyKeys(
@@ -248,11 +246,11 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   range(options: RangeOptions = {}): RangeScan<RangeRow> {
-    return new RangeScan(atomicRanges(this.#root), options, readTextRow);
+    return new RangeScan(this.createRanges(), options, readTextRow);
   }
 
   rangeBytes(options: RangeOptions = {}): RangeScan<RangeRow<Uint8Array>> {
-    return new RangeScan(atomicRanges(this.#root), options, readBytesRow);
+    return new RangeScan(this.createRanges(), options, readBytesRow);
   }
 
   hash(key: Key): Hash {
@@ -281,38 +279,10 @@ export abstract class AtomicKeys implements Keyspace {
     return root.reserve(context, NO_KEYS, (call, stored) => new TransactionCall(root, stored, call).run(work), false);
   }
 
-  #values(): ValueStore {
-    const root = this.#root;
-    return {
-      context: (kind, options) => (kind === 'a set' ? this.#context(kind, options) : root.calls.context(kind, options)),
-      reserve: (context, key, work) =>
-        root.reserve(context, key === undefined ? NO_KEYS : [key], (call, stored) =>
-          work(call, `root ${byteText(stored)}`),
-        ),
-      read: (key, context) => root.run(['get', key], false, BYTES, context),
-      set: (key, text, context) => root.run(setCommand(key, text, context), true, NOTHING, context),
-      replace: async (key, expected, text, keepsExpiry, context) => {
-        const condition = expected === undefined ? ['nx'] : ['ifeq', expected, ...(keepsExpiry ? ['keepttl'] : [])];
-        const { replies } = await root.execute(
-          [[...setCommand(key, text, context), ...condition]],
-          context,
-          [key],
-          CONDITIONAL,
-        );
-        return hasTakenEffect(checkedReply(replies[0]));
-      },
-    };
-  }
-
   /** A key's stamp is its version. An absent key has version 0 in a space, and elsewhere the stamp of its database. */
   #stampOfKey(versions: RespValue | undefined, ofDatabase: WireStamp): WireStamp {
     const [version = 0] = arrayOf(readNumber)(checkedReply(versions));
     return { counter: version > 0 || this.#root.isSpace ? version : ofDatabase.counter, node: 0 };
-  }
-
-  #refusal(reason: string): MemDbError {
-    const { isSpace, store } = this.#root;
-    return new MemDbError('not-supported', `${isSpace ? 'A space' : `The atomic database ${store}`} ${reason}`);
   }
 
   /** A call that is one command with nothing but its key. Hot path. */
@@ -331,9 +301,7 @@ export abstract class AtomicKeys implements Keyspace {
 
   /** For the calls that have a choice of consistency in the main store. */
   #context(kind: CallKind, options: ReadOptions | undefined, call?: string, key?: Key): CallContext {
-    if (options?.consistency === 'all')
-      throw this.#refusal("decides each call at a majority, and cannot wait for 'all'. Leave consistency out.");
-    return this.#root.calls.context(kind, options, call, key);
+    return atomicContextOf(this.#root, kind, options, call, key);
   }
 
   async #getMany<Result>(
@@ -363,21 +331,18 @@ export abstract class AtomicKeys implements Keyspace {
   }
 
   #scan<Read>(options: KeysOptions | undefined, read: ReadReply<Read>, parent?: Reservation): Scan<Read, Uint8Array> {
-    const context = this.#root.calls.context('a listing', options).with({ parent });
-    const list = this.listNames(this.#root.createSeries(context), prefixOf(options));
-    return new Scan(new Uint8Array(0), async (place: Uint8Array) => {
+    checkOptions('a listing', { ...checkedOptions(options ?? {}), snapshot: undefined });
+    const { list, close } = this.listNames(options ?? {}, false, parent);
+    const fetchPage = async (place: Uint8Array) => {
       const { items, next } = await runCall('keys', options?.prefix, this.#root.store, () => list(place));
       return { items: items.map(({ name }) => read(name)), next };
-    });
+    };
+    return new Scan(new Uint8Array(0), fetchPage, close);
   }
 
   #commandsOf(key: Key): CollectionCommands {
     return new CollectionCommands(this.#root.calls, ownKey(key), this.#root);
   }
-}
-
-function setCommand(key: Key, value: Value, context: CallContext): Words {
-  return ['set', ownKey(key), ownValue(value), ...expiryWords(context)];
 }
 
 /** The command for a compare-and-set; undefined if it only asks whether the key is absent. */

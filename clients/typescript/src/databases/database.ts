@@ -19,7 +19,7 @@ export interface Keyspace extends KeyCalls {
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input>;
   /** Iterates over the keys with their values; see `Client.entries`. */
   entries(options?: EntriesOptions): EntryScan;
-  /** Iterates over the keys in order; see `Client.range`. In a space or an atomic database each page is from one moment. */
+  /** Iterates over the keys in order; see `Client.range`. In a space all pages are from one moment, and in an atomic database each one. */
   range(options?: RangeOptions): RangeScan<RangeRow>;
   rangeBytes(options?: RangeOptions): RangeScan<RangeRow<Uint8Array>>;
   /** Deletes the keys of a range; see `Client.deleteRange`. */

@@ -20,6 +20,8 @@ export interface KeyEntry {
 interface Named {
   readonly name: Uint8Array;
   readonly place: () => Uint8Array;
+  /** Set if the listing has read the key too. A collection has no bytes. */
+  readonly content?: { readonly bytes: Uint8Array | undefined } | undefined;
 }
 
 /** A key that exists. A collection has no value. */
@@ -27,6 +29,12 @@ type Found = Named & { readonly value: string | undefined };
 
 /** Fetches the keys from a place on, which is empty at the start. Throws ProtocolError for a malformed one. */
 export type ListNames = FetchPage<Named, Uint8Array>;
+
+export interface NameListing {
+  readonly list: ListNames;
+  /** Frees what a node keeps for the next page. */
+  readonly close?: () => void;
+}
 
 /** The keys whose values are not read yet, and the place of the page after theirs. */
 type Unread = Awaited<ReturnType<ListNames>>;
@@ -41,25 +49,28 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
   /** Ties a cursor to its database and prefix. */
   readonly #seed: number;
   readonly #skipsCollections: boolean;
+  readonly #close: (() => void) | undefined;
   #place: (() => Uint8Array) | undefined;
   #keysPerRead = KEYS_PER_READ_FIRST;
 
   /** Throws MemDbError for a cursor of another listing. */
   constructor(
     database: Pick<KeyCalls, 'getMany'> & { readonly store: Store },
-    list: ListNames,
+    { list, close }: NameListing,
     options: EntriesOptions,
   ) {
-    const { prefix: _, cursor, skipCollections = false, ...ofReads } = checkedOptions(options);
+    const { prefix: _, snapshot: __, cursor, skipCollections = false, ...ofReads } = checkedOptions(options);
     if (typeof skipCollections !== 'boolean') throw badArgument('skipCollections is true or false.');
     this.#skipsCollections = skipCollections;
     this.#seed = checkOf(prefixOf(options), cursorNumberOf(database.store));
     const start = this.#placeOf(cursor ?? '');
     this.#place = () => start;
     const first: Unread = { items: [], next: start };
+    this.#close = close;
     this.#scan = new Scan(first, (unread) =>
       runCall('entries', options.prefix, database.store, async () => {
         const { items, next } = unread.items.length === 0 && unread.next ? await list(unread.next) : unread;
+        if (items[0]?.content !== undefined) return { items: this.#asListed(items), next: next && { items: [], next } };
         const [part, rest] = [items.slice(0, this.#keysPerRead), items.slice(this.#keysPerRead)];
         const results = await database.getMany(
           part.map(({ name }) => name),
@@ -90,11 +101,23 @@ export class EntryScan implements AsyncIterableIterator<KeyEntry, undefined> {
 
   /** Ends the listing. Its `cursor` stays. */
   [Symbol.asyncDispose](): Promise<void> {
+    this.#close?.();
     return this.#scan[Symbol.asyncDispose]();
+  }
+
+  /** Called by a `for await` that is left early. It frees the moment of a space. `cursor` stays valid. */
+  async return(): Promise<IteratorResult<KeyEntry, undefined>> {
+    this.#close?.();
+    return { done: true, value: undefined };
   }
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  #asListed(items: readonly Named[]): Found[] {
+    const found = items.map((item) => ({ ...item, value: item.content?.bytes && textOf(item.content.bytes) }));
+    return this.#skipsCollections ? found.filter(({ value }) => value !== undefined) : found;
   }
 
   /** Leaves out keys that were deleted meanwhile. */

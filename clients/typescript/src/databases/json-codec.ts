@@ -51,18 +51,18 @@ export interface Opened<Output, Input> {
  * Invariant: **a value reads the same each time, and an update changes only what its function has changed**.
  */
 export class JsonCodec<Output, Input> {
-  readonly #schema: StandardSchema<Input, Output> | undefined;
+  readonly schema: StandardSchema<Input, Output> | undefined;
 
   constructor(schema: StandardSchema<Input, Output> | undefined) {
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
-      throw badArgument('json takes a Standard Schema, such as z.object({ … }) of zod, or nothing.');
-    this.#schema = schema;
+      throw badArgument('a schema is a Standard Schema, such as z.object({ … }) of zod, or undefined.');
+    this.schema = schema;
   }
 
   /** The JSON that replaces a whole value. The schema judges it as a read will find it, and so may `checkRead`. */
   encode(given: Input, checkRead?: (read: Shape) => void): string | Promise<string> {
-    const text = exactJson(given, this.#schema !== undefined);
-    if (this.#schema === undefined) return text;
+    const text = exactJson(given, this.schema !== undefined);
+    if (this.schema === undefined) return text;
     const draft = run(this.#draftOf(text, given));
     if (!(draft instanceof JsonDraft)) return draft.then((accepted) => run(this.#withDefaults(accepted, checkRead)));
     draft.isSynchronous = true;
@@ -75,7 +75,7 @@ export class JsonCodec<Output, Input> {
 
   /** Hot path. */
   #readStored(parsed: unknown): Output | Promise<Output> {
-    return this.#schema === undefined ? (parsed as Output) : run(this.#read(parsed, 'wrong-type', 'The stored value'));
+    return this.schema === undefined ? (parsed as Output) : run(this.#read(parsed, 'wrong-type', 'The stored value'));
   }
 
   /** What the function of an update makes of a key's bytes. Throws MemDbError at once if `change` is no function. */
@@ -94,7 +94,7 @@ export class JsonCodec<Output, Input> {
 
   /** Whether `value`, which `decode` has made of these bytes, is no longer what is stored. */
   hasChanged(bytes: Uint8Array, value: Output): boolean {
-    return this.#schema !== undefined && differences(shapeOfJson(textOf(bytes).trim()), shapeOf(value)).length !== 0;
+    return this.schema !== undefined && differences(shapeOfJson(textOf(bytes).trim()), shapeOf(value)).length !== 0;
   }
 
   /** The stored fields to which the schema has given other values in reading. A date is stored again as it was. */
@@ -109,12 +109,12 @@ export class JsonCodec<Output, Input> {
   open(bytes: Uint8Array | undefined): Opened<Output, Input> | Promise<Opened<Output, Input>> {
     const stored = bytes && parseExactly(bytes);
     return after(stored && this.#readStored(stored.parsed), (value): Opened<Output, Input> => {
-      const isLossless = stored === undefined || (this.#schema === undefined && JSON.stringify(value) === stored.text);
+      const isLossless = stored === undefined || (this.schema === undefined && JSON.stringify(value) === stored.text);
       const merge = isLossless ? undefined : new JsonMerge(shapeOf(value), stored.text);
       return {
         value,
         encode: (next) =>
-          this.#schema === undefined ? updatedWithoutSchema(next, merge) : run(this.#updated(next, merge)),
+          this.schema === undefined ? updatedWithoutSchema(next, merge) : run(this.#updated(next, merge)),
       };
     });
   }
@@ -194,7 +194,7 @@ export class JsonCodec<Output, Input> {
   }
 
   #validate(parsed: unknown): Validation<Output> | Promise<Validation<Output>> {
-    return this.#schema?.['~standard'].validate(parsed) ?? { value: parsed as Output };
+    return this.schema?.['~standard'].validate(parsed) ?? { value: parsed as Output };
   }
 }
 

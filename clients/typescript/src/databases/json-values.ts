@@ -1,4 +1,4 @@
-import { MemDbError, RowKind } from '@memdb/protocol';
+import { MemDbError, RangeFilter, RowKind } from '@memdb/protocol';
 import { ownKey } from '../calls/arguments.js';
 import type { CallKind } from '../calls/call-options.js';
 import type { CasOptions, Key, QuorumGetOptions, ReadOptions, SetOptions, WriteOptions } from '../options.js';
@@ -9,12 +9,11 @@ import { refuseAsText } from '../request/no-text.js';
 import type { QuorumGetResult, Version } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 import { nameCalls } from '../request/tracing.js';
-import type { StandardSchema, Updater } from './json-codec.js';
-import { JsonCodec } from './json-codec.js';
+import type { JsonCodec, Updater } from './json-codec.js';
 import type { QuorumKeyCalls } from './key-calls.js';
 import { checkedResults, resultsOf } from './many-keys.js';
 import type { RangeOptions } from './ranges/range-options.js';
-import { type RangeFolder, RangeScan, type RangeSource } from './ranges/range-scan.js';
+import { type RangeFolder, RangeScan, type RangeSource, type ReadRow } from './ranges/range-scan.js';
 import type { SharedUpdates } from './shared-updates.js';
 import type { ValueStore } from './value-store.js';
 
@@ -56,10 +55,10 @@ export class JsonValues<Output, Input = Output> {
     updates: SharedUpdates,
     ranges: RangeSource,
     store: ValueStore,
-    schema: StandardSchema<Input, Output> | undefined,
+    codec: JsonCodec<Output, Input>,
   ) {
     this.#keys = keys;
-    this.#codec = new JsonCodec(schema);
+    this.#codec = codec;
     this.#updates = updates;
     this.#ranges = ranges;
     this.#store = store;
@@ -143,17 +142,7 @@ export class JsonValues<Output, Input = Output> {
   ): RangeScan<JsonRow<Output>>;
   range(options: Omit<RangeOptions, 'values'>): RangeScan<JsonRow<Output> | RangeFolder>;
   range(options: RangeOptions = {}): RangeScan<JsonRow<Output> | RangeFolder> {
-    if (options?.values === false)
-      throw badArgument('typed values always come with their keys: use range on the database.');
-    const decode = async (key: string, bytes: Uint8Array): Promise<JsonRow<Output>> => ({
-      key,
-      value: (await this.#codec.decode(bytes)) as Output,
-    });
-    return new RangeScan<JsonRow<Output> | RangeFolder>(this.#ranges, options, (kind, name, bytes) =>
-      kind === RowKind.folder
-        ? { key: textOf(name), value: undefined, isFolder: true }
-        : bytes && decode(textOf(name), bytes),
-    );
+    return typedRange(this.#ranges, options, (_, bytes) => this.#codec.decode(bytes) as Output | Promise<Output>);
   }
 
   async quorumGet(key: Key, options?: QuorumGetOptions): Promise<JsonQuorumResult<Output>> {
@@ -186,4 +175,21 @@ export class JsonValues<Output, Input = Output> {
     const context = this.#store.context('a conditional write', options);
     return this.#updates.run(this.#store, ownKey(key), this.#codec.updateBy(change), context);
   }
+}
+
+/** The range of typed values. Throws MemDbError for a bad option. */
+export function typedRange<Output>(
+  source: RangeSource,
+  options: RangeOptions,
+  decode: (name: Uint8Array, bytes: Uint8Array) => Output | Promise<Output>,
+): RangeScan<JsonRow<Output> | RangeFolder> {
+  if (options?.values === false)
+    throw badArgument('typed values always come with their keys: use range on the database.');
+  const rowOf = async (name: Uint8Array, bytes: Uint8Array): Promise<JsonRow<Output>> => ({
+    key: textOf(name),
+    value: await decode(name, bytes),
+  });
+  const read: ReadRow<JsonRow<Output> | RangeFolder> = (kind, name, bytes) =>
+    kind === RowKind.folder ? { key: textOf(name), value: undefined, isFolder: true } : bytes && rowOf(name, bytes);
+  return new RangeScan(source, options, read, RangeFilter.stringsAndFolders);
 }

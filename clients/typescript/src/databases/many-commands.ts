@@ -1,13 +1,19 @@
 import { MemDbError, type RespValue } from '@memdb/protocol';
 import { errorIn, type ReadReply } from '../collections/replies.js';
 import type { Reservation } from '../dispatch/reservation.js';
+import { awaitedBy } from '../order/call-order.js';
 import type { CallContext } from '../request/call-context.js';
+import { abortedBeforeStartError, behindError } from '../request/failures.js';
+import { inTime } from '../request/in-time.js';
 import { ownersOf } from '../request/request.js';
 import { failed, type Outcome } from './many-keys.js';
+import { KEEP_SPACE, Moment } from './moments/moment.js';
 import { keysOf, NO_KEYS, type RootKey, type Words } from './root-key.js';
 
 /** The most keys in one request. */
 const KEYS_PER_REQUEST = 1000;
+/** A `getMany` that has lost its moment begins again, up to so many times in all. */
+const MOMENTS_MAX = 5;
 const REFUSALS_OF_SOME_KEYS: ReadonlySet<string> = new Set(['batch-too-large', 'frame-too-large', 'not-permitted']);
 
 /** The commands of a `getMany`, `setMany` or `deleteMany` in a space or an atomic database, one for each key. */
@@ -20,6 +26,7 @@ export interface ManyCommands<Result> {
 /**
  * Runs the commands, one request after the other. A request that is refused for its size, or for the rights to one of its keys, is sent
  * again in halves. After any other error the remaining commands are not sent. The later calls on these keys keep behind all of them.
+ * The reads of a space show one moment.
  */
 export function runManyCommands<Result>(
   root: RootKey,
@@ -33,12 +40,28 @@ export function runManyCommands<Result>(
     const isLong = commands.length > KEYS_PER_REQUEST;
     if (!isLong && !isJoinable(commands)) return sendInParts(root, many, call.context, false);
     const keys = root.calls.reserve(call.context, ownersOf(stored), keysOf(commands));
+    if (isLong && root.isSpace && !many.isWrite) return keys.run(() => readInTurn(root, many, keys));
     if (isLong || keys.turn() === undefined) return keys.run(() => sendInParts(root, many, keys.context, true));
     // A burst of small writes to the same keys would take a round each. So the later calls follow one that overlaps with earlier ones.
     keys.release();
     return sendInParts(root, many, call.context, false);
   };
   return root.reserve(context, NO_KEYS, run, many.isWrite);
+}
+
+/** The first request chooses the moment of all, so it must follow the earlier writes to the keys of all. */
+async function readInTurn<Result>(
+  root: RootKey,
+  many: ManyCommands<Result>,
+  keys: Reservation,
+): Promise<Outcome<Result>[]> {
+  const [turn, { context }] = [keys.turn(), keys];
+  const { timeoutMs, signal } = context;
+  const errorOf = (): MemDbError =>
+    signal?.aborted ? abortedBeforeStartError(signal) : behindError(timeoutMs, awaitedBy(keys));
+  if (turn !== undefined) await inTime(root.client.ports.timers, timeoutMs, signal, () => turn, errorOf);
+  await root.calls.learnFormat(context);
+  return sendInParts(root, many, context, true);
 }
 
 /** `holdsKeys`: no later call on them leaves meanwhile. */
@@ -49,17 +72,27 @@ async function sendInParts<Result>(
   holdsKeys: boolean,
 ): Promise<Outcome<Result>[]> {
   const outcomes: Outcome<Result>[] = [];
+  let moment: Moment | undefined;
+  let momentsLost = 0;
+  const send = async (part: readonly Words[]): Promise<readonly RespValue[]> => {
+    if (holdsKeys && isJoinable(part)) return sendAsOneSet(root, part, context);
+    if (isWrite) return (await root.execute(part, context)).replies;
+    if (part.length < commands.length && root.isSpace && root.calls.can.markedSpaces) moment ??= new Moment(root);
+    const { replies } = await (moment?.read(part, KEEP_SPACE, context, keysOf(part)) ?? root.query(part, context));
+    const tooLong = part.length > 1 && errorIn(replies.at(-1) ?? null);
+    if (tooLong && tooLong.code === 'batch-too-large') throw tooLong;
+    return replies;
+  };
   for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length;) {
     const part = commands.slice(outcomes.length, outcomes.length + most);
     try {
-      const replies =
-        holdsKeys && isJoinable(part)
-          ? await sendAsOneSet(root, part, context)
-          : (await (isWrite ? root.execute(part, context) : root.query(part, context))).replies;
+      const replies = await send(part);
       outcomes.push(...part.map((_, at) => outcomeOf(replies[at] ?? null, read)));
       most = Math.min(2 * most, KEYS_PER_REQUEST);
     } catch (thrown) {
       const error = thrown as MemDbError;
+      if (error.code === 'snapshot-lost') outcomes.length = 0;
+      if (error.code === 'snapshot-lost' && ++momentsLost < MOMENTS_MAX) continue;
       if (isOfSomeKeys(error) && part.length > 1) most = Math.ceil(part.length / 2);
       else outcomes.push(...part.map(() => failed(error)));
       if (isOfSomeKeys(error)) continue;
@@ -67,6 +100,7 @@ async function sendInParts<Result>(
       while (outcomes.length < commands.length) outcomes.push(unsent);
     }
   }
+  moment?.release();
   return outcomes;
 }
 

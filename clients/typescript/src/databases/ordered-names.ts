@@ -1,19 +1,22 @@
-import { ABOVE_ALL_NAMES, byteText, positionAfter, RANGE_ROWS_MAX, textBytes } from '@memdb/protocol';
-import type { ListNames } from './entries.js';
-import type { QueryNames } from './names-page.js';
-import { queryRange } from './ranges/range-sources.js';
+import { byteText, positionAfter, RANGE_ROWS_MAX, RowKind, textBytes } from '@memdb/protocol';
+import type { NameListing } from './entries.js';
+import { type RangeOptions, rangeTermsOf } from './ranges/range-options.js';
+import type { RangeSource } from './ranges/range-scan.js';
 
-const ALL_NAMES = { from: '', to: ABOVE_ALL_NAMES, isReverse: false, wantsValues: false, delimiter: '' } as const;
-
-/** Lists the names of a space. A place is the position of a range. */
-export function listOrderedNames(query: QueryNames, prefix: Uint8Array): ListNames {
-  return async (place) => {
-    const request = { ...ALL_NAMES, prefix: byteText(prefix), position: byteText(place), limit: RANGE_ROWS_MAX };
-    const { rows, next } = await queryRange(query, request);
-    const items = rows.map(({ name }) => ({
-      name,
-      place: () => textBytes(positionAfter(byteText(name), false, false)),
-    }));
-    return { items, next: next === undefined ? undefined : textBytes(next) };
+/** Lists the names of a space, with their values if the options want those. A place is the position of a range. */
+export function listOrderedNames(source: Pick<RangeSource, 'open'>, options: RangeOptions): NameListing {
+  const terms = rangeTermsOf(options, '', true);
+  const pages = source.open(terms, undefined);
+  return {
+    close: () => pages.close?.(),
+    list: async (place) => {
+      const { rows, next } = await pages.ask({ ...terms, position: byteText(place), limit: RANGE_ROWS_MAX });
+      const items = rows.map(({ kind, name, value }) => ({
+        name,
+        content: terms.wantsValues ? { bytes: kind === RowKind.string ? value : undefined } : undefined,
+        place: () => textBytes(positionAfter(byteText(name), false, false)),
+      }));
+      return { items, next: next === undefined ? undefined : textBytes(next) };
+    },
   };
 }

@@ -55,7 +55,7 @@ import type { Database } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import type { ListNames } from './entries.js';
 import { EntryScan } from './entries.js';
-import type { StandardSchema } from './json-codec.js';
+import { JsonCodec, type StandardSchema } from './json-codec.js';
 import { JsonValues } from './json-values.js';
 import type { CompareAndSetResult, Comparison, QuorumKeyCalls } from './key-calls.js';
 import { checkedResults, failed, forManyKeys, resultsOf } from './many-keys.js';
@@ -189,7 +189,7 @@ export class PartitionedDatabase implements Database {
   }
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
-    return new JsonValues(this, this.#updates, this.#ranges, this.#values, schema);
+    return new JsonValues(this, this.#updates, this.#ranges, this.#values, new JsonCodec(schema));
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
@@ -218,7 +218,7 @@ export class PartitionedDatabase implements Database {
       (await resultsOf(this.getMany(keys, given))).map((result) =>
         result.key.length === 0 ? { key: result.key, value: undefined, error: undefined } : result,
       );
-    return new EntryScan({ store: this.number, getMany }, list, options);
+    return new EntryScan({ store: this.number, getMany }, { list }, options);
   }
 
   range(options: RangeOptions = {}): RangeScan<RangeRow> {

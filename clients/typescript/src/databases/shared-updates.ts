@@ -36,6 +36,7 @@ const REFUSALS_OF_A_VALUE: ReadonlySet<string> = new Set([
   'frame-too-large',
   'batch-too-large',
   'memory-full',
+  'duplicate',
 ]);
 
 /**
@@ -78,7 +79,7 @@ export class SharedUpdates {
   }
 
   async #serve(line: Line): Promise<void> {
-    const { timers, random } = this.#ports;
+    const { clock, timers, random } = this.#ports;
     do {
       // The callers that were just answered may call again.
       this.#endOfTurn ??= new Promise((resolve) =>
@@ -90,8 +91,10 @@ export class SharedUpdates {
       await this.#endOfTurn;
       const updates = takeRound(line);
       if (updates.length === 0) break;
+      const beganMs = clock.monotonicMs();
       const hasConflict = await this.#runRound(line, updates);
-      if (hasConflict) await pause(timers, pauseAfterConflicts(line.conflicts++, random), undefined);
+      const roundMs = clock.monotonicMs() - beganMs;
+      if (hasConflict) await pause(timers, pauseAfterConflicts(line.conflicts++, roundMs, random), undefined);
       else line.conflicts = 0;
     } while (line.waiting.length !== 0);
     this.#lines.delete(line.name);
@@ -224,9 +227,10 @@ function takeRound(line: Line): Update[] {
   const open = line.waiting.filter(({ isEnded }) => !isEnded);
   const isSlow = open.some((update) => update.isSlow !== line.wasSlow) ? !line.wasSlow : line.wasSlow;
   const taken: Update[] = [];
+  const most = line.store.sharesRounds === false ? 1 : line.most;
   line.waiting = [];
   line.wasSlow = isSlow;
-  for (const update of open) (update.isSlow === isSlow && taken.length < line.most ? taken : line.waiting).push(update);
+  for (const update of open) (update.isSlow === isSlow && taken.length < most ? taken : line.waiting).push(update);
   return taken;
 }
 

@@ -43,8 +43,9 @@ export class TransactionCall {
     const begun = this.#reservation.turn();
     if (begun !== undefined) await this.#inTime(() => begun, `it waited for ${awaitedBy(this.#reservation)}`);
     try {
-      for (;;) {
-        const run = new TransactionRun(this.#root, this.#contextOfStep);
+      for (let [hasWritten, wantsPin] = [false, false]; ;) {
+        const leftAtFirstMs = this.#leftMs;
+        const run = new TransactionRun(this.#root, this.#contextOfStep, wantsPin);
         const open = new OpenRun(calls, this.#stored);
         let result: Result | undefined;
         try {
@@ -69,14 +70,23 @@ export class TransactionCall {
           this.#turnTimer = new Alarm(timers);
           this.#turnTimer.start(TURN_MS_MAX, () => this.#turn?.release());
         }
-        if (isOutdated) continue;
-        const pauseMs = pauseAfterConflicts(this.#conflicts++, random);
-        await pause(timers, Math.max(0, Math.min(pauseMs, this.#leftMs)), this.#context.signal);
+        const hadPin = wantsPin;
+        hasWritten ||= run.hasWrites;
+        wantsPin = !hasWritten && this.#mayPin;
+        if (isOutdated || (wantsPin && !hadPin)) continue;
+        const pauseMs = pauseAfterConflicts(this.#conflicts++, leftAtFirstMs - this.#leftMs, random);
+        await pause(timers, Math.max(0, Math.min(pauseMs, this.#leftMs / 2)), this.#context.signal);
       }
     } finally {
       this.#turnTimer?.stop();
       this.#turn?.release();
     }
+  }
+
+  /** The reads of a pinned root would miss an earlier write of the client that is still on its way. */
+  get #mayPin(): boolean {
+    const { isSpace, calls } = this.#root;
+    return isSpace && calls.can.markedSpaces && !calls.followsWrite(this.#reservation);
   }
 
   get #leftMs(): number {

@@ -5,6 +5,8 @@ import type { CallContext } from '../request/call-context.js';
 
 /** What typed values and updates need of a space or a database. Nobody may change the bytes that it gets. */
 export interface ValueStore {
+  /** False if each update must have a write of its own. */
+  readonly sharesRounds?: boolean;
   /** Parses the options of a call. Throws MemDbError. */
   context(kind: CallKind, options: object | undefined): CallContext;
   /**

@@ -1,5 +1,5 @@
 import { isFirst } from '../order/call-order.js';
-import { type Kind, OrderedCall, type Place, type Queue } from '../order/place.js';
+import { Domain, type Kind, OrderedCall, type Place, type Queue } from '../order/place.js';
 import type { CallContext } from '../request/call-context.js';
 
 /**
@@ -32,6 +32,11 @@ export class Reservation extends OrderedCall {
 
   get isReleased(): boolean {
     return this.#onReleased === undefined;
+  }
+
+  /** Whether it has reserved keys inside a space or an atomic database. */
+  get hasKeys(): boolean {
+    return this.#places?.keys().some(({ domain }) => domain === Domain.key) === true;
   }
 
   /** Resolves once the earlier calls in its queues have ended; undefined if they have. Steps need not wait for that. */

@@ -42,6 +42,7 @@ class Pulse {
   pushedBytes = 0;
   silentTicks = 0;
   isProbed = false;
+  hasLongPoll = false;
   /** Whether its node was left for this silence. What it says later does not prove that it hears the client again. */
   isLeft = false;
   /** When it was last probed. */
@@ -102,7 +103,7 @@ export class SilenceWatch {
       const pulse = this.#pulses.get(link) ?? new Pulse();
       this.#pulses.set(link, pulse);
       if (this.#check(link, pulse, nowMs)) isBusy = true;
-      else if (link.pending.inFlight === 0) this.#watched.delete(link);
+      else if (!pulse.hasLongPoll) this.#watched.delete(link);
     }
     this.#isBusy = isBusy && this.#watched.size !== 0;
     if (this.#watched.size !== 0) this.#alarm.start((isBusy ? 1 : IDLE_TICKS) * this.#tickMs, this.#tick);
@@ -116,7 +117,8 @@ export class SilenceWatch {
     let hasLongPoll = false;
     for (const { call, frame, sentAtMs: atMs, sentBytes } of link.pending.current) {
       if (call.isInternal) continue;
-      if (call.request.isLongPoll === true) hasLongPoll = true;
+      // No other node could answer the poll of a worker.
+      if (call.request.isLongPoll === true) hasLongPoll ||= call.request.target.kind !== 'node';
       else sentAtMs = Math.min(sentAtMs, atMs);
       const writtenKeys = call.hasEffect ? (frame?.length ?? 0) : 0;
       const writingMs = Math.min(writtenKeys * MS_PER_WRITTEN_KEY, call.context.timeoutMs / 4);
@@ -139,6 +141,7 @@ export class SilenceWatch {
       link.isSilent = link.main.isSilent = link.main.isUnavailable = pulse.isLeft = true;
       this.#options.leave(link);
     }
+    pulse.hasLongPoll = hasLongPoll;
     const isIdle = hasLongPoll && nowMs - pulse.probedAtMs >= IDLE_TICKS * tickMs;
     if ((isOverdue || isIdle) && !pulse.isProbed && link.canProbe) this.#probe(link, pulse, nowMs);
     return pulse.isProbed || sentAtMs !== Number.POSITIVE_INFINITY;

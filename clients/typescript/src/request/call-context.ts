@@ -30,6 +30,8 @@ export class CallContext {
   waitsForMajority: boolean;
   /** Whether its requests keep the order of the calls. Those of watches and locks do not. */
   isOrdered = true;
+  /** Whether its requests fail unsent before cluster format 10. Older nodes would run only some of their commands. */
+  needsMarks = false;
   lane: Lane | undefined = undefined;
   /** The reservation of the running call whose steps its requests are. A step takes that call's place, and may begin after `close`. */
   parent: OrderedCall | undefined = undefined;
@@ -56,6 +58,7 @@ export class CallContext {
     copy.ttlMs = changes.ttlMs ?? this.ttlMs;
     copy.expiresAtMs = changes.expiresAtMs ?? this.expiresAtMs;
     copy.isOrdered = changes.isOrdered ?? this.isOrdered;
+    copy.needsMarks = changes.needsMarks ?? this.needsMarks;
     copy.lane = changes.lane ?? this.lane;
     copy.parent = changes.parent ?? this.parent;
     copy.attempt = this.attempt;

@@ -282,3 +282,8 @@ export function behindError(timeoutMs: number, awaited: string): MemDbError {
 export function shownArgument(argument: unknown): string {
   return typeof argument === 'string' ? JSON.stringify(argument) : String(argument);
 }
+
+export function formatError(): MemDbError {
+  const message = 'This call needs cluster format 10, which begins when all nodes have release 0.10.0 or a later one.';
+  return new MemDbError('not-supported', message, { outcome: 'not-applied' });
+}

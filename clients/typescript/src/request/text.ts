@@ -1,4 +1,4 @@
-import { Buffer, isAscii } from 'node:buffer';
+import { Buffer, isAscii, isUtf8 } from 'node:buffer';
 import { isUint8Array } from 'node:util/types';
 import { byteText } from '@memdb/protocol';
 
@@ -68,4 +68,9 @@ export function nameTextOf(name: string | Uint8Array): string {
 /** A name as a message quotes it. */
 export function quotedName(name: string | Uint8Array): string {
   return JSON.stringify(typeof name === 'string' ? name : textOf(name));
+}
+
+/** Text, unless the bytes are no UTF-8. */
+export function textOrBytesOf(bytes: Uint8Array): string | Uint8Array {
+  return isUtf8(bytes) ? textOf(bytes) : bytes;
 }

@@ -32,6 +32,7 @@ export {
   readKeyPage,
 } from './key-pages.js';
 export { breakLock, type ClusterLocks, clusterLocks } from './locks.js';
+export { rawQueue, rawTable } from './raw-json.js';
 export { type ShownKey, shownKeyOf } from './shown-key.js';
 export { type ClusterSlowRequests, clusterSlowRequests, type SlowRequest } from './slow-requests.js';
 export {
@@ -42,5 +43,6 @@ export {
   type IndexQuery,
   readIndexPage,
   type SpaceFacts,
+  textMembers,
 } from './space-contents.js';
 export { type ClusterUsage, clusterUsage, joinUsage, type UsageOptions } from './usage.js';

@@ -101,6 +101,7 @@ async function readSpacePage(
   { limit = ATOMIC_KEYS_PER_PAGE, sizesSpaces: _, ...options }: PageOptions,
 ): Promise<KeyPage> {
   const range = space.rangeBytes({
+    snapshot: false,
     ...options,
     prefix,
     cursor,

@@ -9,6 +9,8 @@ import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
 import { registerCommands } from './commands.js';
 import { registerDataCounters } from './counters.js';
+import { registerIndexes } from './indexes.js';
+import { registerJobs } from './jobs.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerQuorumGet } from './quorum-get.js';
@@ -16,7 +18,7 @@ import { registerRange } from './range.js';
 import { registerShorthandRoutes } from './shorthand.js';
 import { registerSpaces } from './spaces.js';
 import { rejectConditionalHeaders } from './versions.js';
-import { registerWatch, WATCH_PATH } from './watch.js';
+import { registerWatch, STREAM_PATHS } from './watch.js';
 
 /**
  * Adds the data routes. Each runs the middleware `before`, then the guard that authenticates and validates the request.
@@ -36,6 +38,8 @@ export function addDataRoutes(
   registerRange(data, context);
   registerBatch(data, context);
   registerSpaces(data, context);
+  registerIndexes(data, context);
+  registerJobs(data, context);
   registerShorthandRoutes(data, context);
   const commands = newApi();
   registerCommands(commands, context);
@@ -56,7 +60,7 @@ export function addDataRoutes(
     for (const { method, path } of places.values()) app.on(method, path, guard);
     app.route('/', routes);
   }
-  app.use(WATCH_PATH, ...before);
+  for (const path of STREAM_PATHS) app.use(path, ...before);
   registerWatch(app, context);
 }
 

@@ -56,6 +56,11 @@ export const spaceQuery = strictObjectSchema({
     .describe('the space that has the keys, as encoding says; the main store when absent'),
 });
 
+export const oneSpaceQuery = strictObjectSchema({
+  ...keyQuery.shape,
+  space: spaceQuery.shape.space.unwrap().describe('the name of the space, as encoding says'),
+});
+
 export const readQuery = strictObjectSchema({ ...spaceQuery.shape, consistency });
 export const writeQuery = strictObjectSchema({ ...spaceQuery.shape, consistency, ...expiry });
 export const counterQuery = strictObjectSchema({ ...keyQuery.shape, consistency });
@@ -86,7 +91,7 @@ export const listSchema = z
   .openapi('KeyPage');
 
 const bound = z.string().max(32_768).optional();
-const flag = z.enum(['true', 'false']).optional();
+export const flagSchema = z.enum(['true', 'false']).optional();
 
 export const rangeQuery = strictObjectSchema({
   prefix: bound.describe('only keys that begin so'),
@@ -95,8 +100,8 @@ export const rangeQuery = strictObjectSchema({
   delimiter: bound.describe('keys that have this behind the prefix come as one folder'),
   space: spaceQuery.shape.space,
   encoding: keyQuery.shape.encoding.describe('of those five; utf8 when absent'),
-  reverse: flag.describe('true begins with the highest key'),
-  values: flag.describe('false leaves the values out'),
+  reverse: flagSchema.describe('true begins with the highest key'),
+  values: flagSchema.describe('false leaves the values out'),
   limit: z
     .string()
     .regex(/^[1-9]\d{0,14}$/, 'it is a whole number from 1 to 1000')
@@ -122,7 +127,7 @@ export const rangeSchema = z
   .openapi('RangePage');
 
 const AMOUNT_RULE = 'it must be a whole number of 64 bits, in quotes beyond 2^53';
-const int64 = z.union([z.int(AMOUNT_RULE), z.string().regex(/^-?\d{1,19}$/, AMOUNT_RULE)], AMOUNT_RULE);
+export const int64 = z.union([z.int(AMOUNT_RULE), z.string().regex(/^-?\d{1,19}$/, AMOUNT_RULE)], AMOUNT_RULE);
 
 export const amountSchema = strictObjectSchema({
   amount: int64

@@ -28,7 +28,9 @@ const pageSchema = z
 const sizeSchema = z
   .object({
     keys: z.int(),
-    bytes: z.int().describe('about what their names and values take'),
+    bytes: z.int().describe('about what all that it holds takes'),
+    jobs: z.int(),
+    receipts: z.int(),
     expiresAt: z.string().nullable().describe('when the whole space expires'),
   })
   .openapi('SpaceSize');
@@ -57,7 +59,7 @@ const dropRoute = route({
   method: 'delete',
   path: PATH,
   operationId: 'dropSpace',
-  summary: 'Deletes a space with all its keys, in one step',
+  summary: 'Deletes a space with all its keys and jobs, in one step',
   request: ofOne,
   responses: { 204: emptyResponse, ...failures },
 });
@@ -83,9 +85,10 @@ export function registerSpaces(api: Api, context: DataContext): void {
 
   api.openapi(sizeRoute, async (request) => {
     const name = keyOf({ key: request.req.valid('param').name }, request.req.valid('query'));
-    const { keys, bytes, expiresAt } = await describeSpace(context, request.get('principal'), name);
-    if (keys === 0 && expiresAt === undefined) throw noSuchSpace();
-    return request.json({ keys, bytes, expiresAt: expiresAt?.toISOString() ?? null }, 200, NO_STORE_HEADERS);
+    const { keys, bytes, jobs, receipts, expiresAt } = await describeSpace(context, request.get('principal'), name);
+    if (keys + jobs + receipts === 0 && expiresAt === undefined) throw noSuchSpace();
+    const size = { keys, bytes, jobs, receipts, expiresAt: expiresAt?.toISOString() ?? null };
+    return request.json(size, 200, NO_STORE_HEADERS);
   });
 
   api.openapi(dropRoute, async (request) => {
@@ -106,5 +109,5 @@ export function registerSpaces(api: Api, context: DataContext): void {
 }
 
 function noSuchSpace(): ApiError {
-  return new ApiError(404, 'no-such-key', 'There is no such space: it has neither a key nor an expiry.');
+  return new ApiError(404, 'no-such-key', 'There is no such space: it has no key, job, receipt or expiry.');
 }

@@ -62,3 +62,8 @@ export function noSuchKey(): ApiError {
 export function noContent(headers: Record<string, string> = {}): Response {
   return new Response(null, { status: 204, headers });
 }
+
+/** A response whose JSON was put together from stored text. */
+export function jsonResponse(text: string): Response {
+  return new Response(text, { headers: { ...NO_STORE_HEADERS, 'Content-Type': 'application/json' } });
+}

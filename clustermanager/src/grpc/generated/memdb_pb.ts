@@ -14,7 +14,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file memdb.proto.
  */
 export const file_memdb: GenFile = /*@__PURE__*/
-  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNImMKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSEgoFc3BhY2UYAyABKAxIAIgBAUIICgZfc3BhY2UiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSLKAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoFc3BhY2UYBiABKAxIAIgBAUIICgZfc3BhY2UiDQoLU2V0UmVzcG9uc2UiZgoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeRISCgVzcGFjZRgDIAEoDEgAiAEBQggKBl9zcGFjZSIQCg5EZWxldGVSZXNwb25zZSLoAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAhISCgVzcGFjZRgMIAEoDEgDiAEBQgsKCWNvbmRpdGlvbkIICgZlZmZlY3RCCAoGZXhwaXJ5QggKBl9zcGFjZSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSKIAQoOR2V0TWFueVJlcXVlc3QSDAoEa2V5cxgBIAMoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5Eh4KFnJldHVybl9wYXJ0aWFsX3N1Y2Nlc3MYAyABKAgSEgoFc3BhY2UYBCABKAxIAIgBAUIICgZfc3BhY2UipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IlcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0Eh4KFnJldHVybl9wYXJ0aWFsX3N1Y2Nlc3MYAiABKAgicgoPU2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2UuUmVzdWx0GiwKBlJlc3VsdBIiCgdmYWlsdXJlGAEgASgLMhEubWVtZGIudjEuRmFpbHVyZSJwCgpBZGRSZXF1ZXN0EgsKA2tleRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIXCg9pZGVtcG90ZW5jeV9rZXkYAyABKAkSEgoFc3BhY2UYBCABKAxIAYgBAUIJCgdfYW1vdW50QggKBl9zcGFjZSIaCgtBZGRSZXNwb25zZRILCgNzdW0YASABKBIiSwoLU2NhblJlcXVlc3QSDgoGcHJlZml4GAEgASgMEg4KBmN1cnNvchgCIAEoCRISCgVzcGFjZRgDIAEoDEgAiAEBQggKBl9zcGFjZSIsCgxTY2FuUmVzcG9uc2USDAoEa2V5cxgBIAMoDBIOCgZjdXJzb3IYAiABKAkirgEKDFJhbmdlUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDQoFc3RhcnQYAiABKAwSCwoDZW5kGAMgASgMEg8KB3JldmVyc2UYBCABKAgSDQoFbGltaXQYBSABKA0SDgoGY3Vyc29yGAYgASgJEhEKCWRlbGltaXRlchgHIAEoDBIRCglrZXlzX29ubHkYCCABKAgSEgoFc3BhY2UYCSABKAxIAIgBAUIICgZfc3BhY2UiXAoIUmFuZ2VSb3cSCwoDa2V5GAEgASgMEhIKBXZhbHVlGAIgASgMSACIAQESEgoKY29sbGVjdGlvbhgDIAEoCRIRCglpc19mb2xkZXIYBCABKAhCCAoGX3ZhbHVlIkEKDVJhbmdlUmVzcG9uc2USIAoEcm93cxgBIAMoCzISLm1lbWRiLnYxLlJhbmdlUm93Eg4KBmN1cnNvchgCIAEoCSJxCgxXYXRjaFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAkSEAoIY291bnRlcnMYAyABKAgSEwoLY29sbGVjdGlvbnMYBCABKAgSEgoFc3BhY2UYBSABKAxIAIgBAUIICgZfc3BhY2UizwIKDVdhdGNoUmVzcG9uc2USKgoEa2luZBgBIAEoDjIcLm1lbWRiLnYxLldhdGNoUmVzcG9uc2UuS2luZBILCgNrZXkYAiABKAwSDQoFdmFsdWUYAyABKAwSHgoFc3RhbXAYBCABKAsyDy5tZW1kYi52MS5TdGFtcBIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV0b2tlbhgGIAEoCRISCgpjb2xsZWN0aW9uGAcgASgJIoIBCgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABIMCghLSU5EX1BVVBABEg8KC0tJTkRfREVMRVRFEAISDAoIS0lORF9HQVAQAxIPCgtLSU5EX1NZTkNFRBAEEhEKDUtJTkRfUFJPR1JFU1MQBRITCg9LSU5EX0NPTExFQ1RJT04QBiJMCgdGYWlsdXJlEgwKBGNvZGUYASABKAkSIgoHb3V0Y29tZRgCIAEoDjIRLm1lbWRiLnYxLk91dGNvbWUSDwoHbWVzc2FnZRgDIAEoCSJNChBRdW9ydW1HZXRSZXF1ZXN0EgsKA2tleRgBIAEoDBIRCgdyZXBsaWVzGAIgASgNSAASDQoDYWxsGAMgASgISABCCgoIcmVxdWlyZWQixgIKEVF1b3J1bUdldFJlc3BvbnNlEhIKBXZhbHVlGAEgASgMSACIAQESHgoFc3RhbXAYAiABKAsyDy5tZW1kYi52MS5TdGFtcBIuCgpleHBpcmVzX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIOCgZhZ3JlZWQYBCABKAgSNwoJcmVzcG9uc2VzGAUgAygLMiQubWVtZGIudjEuUXVvcnVtR2V0UmVzcG9uc2UuUmVzcG9uc2UaegoIUmVzcG9uc2USDAoEbm9kZRgBIAEoDRISCgV2YWx1ZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXASIgoHZmFpbHVyZRgEIAEoCzIRLm1lbWRiLnYxLkZhaWx1cmVCCAoGX3ZhbHVlQggKBl92YWx1ZSJNChFHZXRDb3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kiIwoSR2V0Q291bnRlclJlc3BvbnNlEg0KBXZhbHVlGAEgASgSIuABChNBZGRUb0NvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESKgoLY29uc2lzdGVuY3kYAyABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeRImCgN0dGwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJQgkKB19hbW91bnQiMAoUQWRkVG9Db3VudGVyUmVzcG9uc2USEAoDc3VtGAEgASgSSACIAQFCBgoEX3N1bSLRAQoWVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMEhMKBmFtb3VudBgCIAEoEkgAiAEBEhAKA21heBgDIAEoEkgBiAEBEiYKA3R0bBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCg9pZGVtcG90ZW5jeV9rZXkYBiABKAlCCQoHX2Ftb3VudEIGCgRfbWF4ImsKF1RyeUFkZFRvQ291bnRlclJlc3BvbnNlEg0KBWFkZGVkGAEgASgIEhEKCXJlbWFpbmluZxgCIAEoBBIuCgtyZXRyeV9hZnRlchgDIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiIkChREZWxldGVDb3VudGVyUmVxdWVzdBIMCgRuYW1lGAEgASgMIhcKFURlbGV0ZUNvdW50ZXJSZXNwb25zZSIzChFMaXN0U3BhY2VzUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDgoGY3Vyc29yGAIgASgJIjMKEkxpc3RTcGFjZXNSZXNwb25zZRINCgVuYW1lcxgBIAMoDBIOCgZjdXJzb3IYAiABKAkiHwoPR2V0U3BhY2VSZXF1ZXN0EgwKBG5hbWUYASABKAwiXwoQR2V0U3BhY2VSZXNwb25zZRIMCgRrZXlzGAEgASgEEg0KBWJ5dGVzGAIgASgEEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wInoKEkV4cGlyZVNwYWNlUmVxdWVzdBIMCgRuYW1lGAEgASgMEiYKA3R0bBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcCIkChNFeHBpcmVTcGFjZVJlc3BvbnNlEg0KBWZvdW5kGAEgASgIIiAKEERyb3BTcGFjZVJlcXVlc3QSDAoEbmFtZRgBIAEoDCIiChFEcm9wU3BhY2VSZXNwb25zZRINCgVmb3VuZBgBIAEoCCqEAQoLQ29uc2lzdGVuY3kSGwoXQ09OU0lTVEVOQ1lfVU5TUEVDSUZJRUQQABITCg9DT05TSVNURU5DWV9PTkUQARIWChJDT05TSVNURU5DWV9RVU9SVU0QAhITCg9DT05TSVNURU5DWV9BTEwQAxIWChJDT05TSVNURU5DWV9TRVJJQUwQBCpQCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIXChNPVVRDT01FX05PVF9BUFBMSUVEEAESEwoPT1VUQ09NRV9VTktOT1dOEAIy8wkKCEtleVZhbHVlEjIKA0dldBIULm1lbWRiLnYxLkdldFJlcXVlc3QaFS5tZW1kYi52MS5HZXRSZXNwb25zZRIyCgNTZXQSFC5tZW1kYi52MS5TZXRSZXF1ZXN0GhUubWVtZGIudjEuU2V0UmVzcG9uc2USOwoGRGVsZXRlEhcubWVtZGIudjEuRGVsZXRlUmVxdWVzdBoYLm1lbWRiLnYxLkRlbGV0ZVJlc3BvbnNlEjsKBkNoYW5nZRIXLm1lbWRiLnYxLkNoYW5nZVJlcXVlc3QaGC5tZW1kYi52MS5DaGFuZ2VSZXNwb25zZRI+CgdHZXRNYW55EhgubWVtZGIudjEuR2V0TWFueVJlcXVlc3QaGS5tZW1kYi52MS5HZXRNYW55UmVzcG9uc2USPgoHU2V0TWFueRIYLm1lbWRiLnYxLlNldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuU2V0TWFueVJlc3BvbnNlEjIKA0FkZBIULm1lbWRiLnYxLkFkZFJlcXVlc3QaFS5tZW1kYi52MS5BZGRSZXNwb25zZRJECglRdW9ydW1HZXQSGi5tZW1kYi52MS5RdW9ydW1HZXRSZXF1ZXN0GhsubWVtZGIudjEuUXVvcnVtR2V0UmVzcG9uc2USRwoKR2V0Q291bnRlchIbLm1lbWRiLnYxLkdldENvdW50ZXJSZXF1ZXN0GhwubWVtZGIudjEuR2V0Q291bnRlclJlc3BvbnNlEk0KDEFkZFRvQ291bnRlchIdLm1lbWRiLnYxLkFkZFRvQ291bnRlclJlcXVlc3QaHi5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXNwb25zZRJWCg9UcnlBZGRUb0NvdW50ZXISIC5tZW1kYi52MS5UcnlBZGRUb0NvdW50ZXJSZXF1ZXN0GiEubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVzcG9uc2USUAoNRGVsZXRlQ291bnRlchIeLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXF1ZXN0Gh8ubWVtZGIudjEuRGVsZXRlQ291bnRlclJlc3BvbnNlEjUKBFNjYW4SFS5tZW1kYi52MS5TY2FuUmVxdWVzdBoWLm1lbWRiLnYxLlNjYW5SZXNwb25zZRI4CgVSYW5nZRIWLm1lbWRiLnYxLlJhbmdlUmVxdWVzdBoXLm1lbWRiLnYxLlJhbmdlUmVzcG9uc2USOgoFV2F0Y2gSFi5tZW1kYi52MS5XYXRjaFJlcXVlc3QaFy5tZW1kYi52MS5XYXRjaFJlc3BvbnNlMAESRwoKTGlzdFNwYWNlcxIbLm1lbWRiLnYxLkxpc3RTcGFjZXNSZXF1ZXN0GhwubWVtZGIudjEuTGlzdFNwYWNlc1Jlc3BvbnNlEkEKCEdldFNwYWNlEhkubWVtZGIudjEuR2V0U3BhY2VSZXF1ZXN0GhoubWVtZGIudjEuR2V0U3BhY2VSZXNwb25zZRJKCgtFeHBpcmVTcGFjZRIcLm1lbWRiLnYxLkV4cGlyZVNwYWNlUmVxdWVzdBodLm1lbWRiLnYxLkV4cGlyZVNwYWNlUmVzcG9uc2USRAoJRHJvcFNwYWNlEhoubWVtZGIudjEuRHJvcFNwYWNlUmVxdWVzdBobLm1lbWRiLnYxLkRyb3BTcGFjZVJlc3BvbnNlYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("CgttZW1kYi5wcm90bxIIbWVtZGIudjEiJgoFU3RhbXASDwoHY291bnRlchgBIAEoBBIMCgRub2RlGAIgASgNImMKCkdldFJlcXVlc3QSCwoDa2V5GAEgASgMEioKC2NvbnNpc3RlbmN5GAIgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSEgoFc3BhY2UYAyABKAxIAIgBAUIICgZfc3BhY2UiewoLR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQggKBl92YWx1ZSLKAQoKU2V0UmVxdWVzdBILCgNrZXkYASABKAwSDQoFdmFsdWUYAiABKAwSJgoDdHRsGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEioKC2NvbnNpc3RlbmN5GAQgASgOMhUubWVtZGIudjEuQ29uc2lzdGVuY3kSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASEgoFc3BhY2UYBiABKAxIAIgBAUIICgZfc3BhY2UiDQoLU2V0UmVzcG9uc2UiZgoNRGVsZXRlUmVxdWVzdBILCgNrZXkYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeRISCgVzcGFjZRgDIAEoDEgAiAEBQggKBl9zcGFjZSIQCg5EZWxldGVSZXNwb25zZSLoAgoNQ2hhbmdlUmVxdWVzdBILCgNrZXkYASABKAwSFAoKaWZfcHJlc2VudBgCIAEoCEgAEhIKCGlmX3ZhbHVlGAMgASgMSAASFgoMaWZfbm90X3ZhbHVlGAQgASgMSAASIwoIaWZfc3RhbXAYBSABKAsyDy5tZW1kYi52MS5TdGFtcEgAEg0KA3NldBgGIAEoDEgBEhAKBmFwcGVuZBgHIAEoDEgBEhAKBmRlbGV0ZRgIIAEoCEgBEigKA3R0bBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbkgCEjAKCmV4cGlyZXNfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wSAISFQoLa2VlcF9leHBpcnkYCyABKAhIAhISCgVzcGFjZRgMIAEoDEgDiAEBQgsKCWNvbmRpdGlvbkIICgZlZmZlY3RCCAoGZXhwaXJ5QggKBl9zcGFjZSJhCg5DaGFuZ2VSZXNwb25zZRIPCgdhcHBsaWVkGAEgASgIEhMKBmJlZm9yZRgCIAEoDEgAiAEBEh4KBXN0YW1wGAMgASgLMg8ubWVtZGIudjEuU3RhbXBCCQoHX2JlZm9yZSKIAQoOR2V0TWFueVJlcXVlc3QSDAoEa2V5cxgBIAMoDBIqCgtjb25zaXN0ZW5jeRgCIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5Eh4KFnJldHVybl9wYXJ0aWFsX3N1Y2Nlc3MYAyABKAgSEgoFc3BhY2UYBCABKAxIAIgBAUIICgZfc3BhY2UipgEKD0dldE1hbnlSZXNwb25zZRIxCgdyZXN1bHRzGAEgAygLMiAubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlLlJlc3VsdBpgCgZSZXN1bHQSJgoFZm91bmQYASABKAsyFS5tZW1kYi52MS5HZXRSZXNwb25zZUgAEiQKB2ZhaWx1cmUYAiABKAsyES5tZW1kYi52MS5GYWlsdXJlSABCCAoGcmVzdWx0IlcKDlNldE1hbnlSZXF1ZXN0EiUKB2VudHJpZXMYASADKAsyFC5tZW1kYi52MS5TZXRSZXF1ZXN0Eh4KFnJldHVybl9wYXJ0aWFsX3N1Y2Nlc3MYAiABKAgicgoPU2V0TWFueVJlc3BvbnNlEjEKB3Jlc3VsdHMYASADKAsyIC5tZW1kYi52MS5TZXRNYW55UmVzcG9uc2UuUmVzdWx0GiwKBlJlc3VsdBIiCgdmYWlsdXJlGAEgASgLMhEubWVtZGIudjEuRmFpbHVyZSJwCgpBZGRSZXF1ZXN0EgsKA2tleRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIXCg9pZGVtcG90ZW5jeV9rZXkYAyABKAkSEgoFc3BhY2UYBCABKAxIAYgBAUIJCgdfYW1vdW50QggKBl9zcGFjZSIaCgtBZGRSZXNwb25zZRILCgNzdW0YASABKBIiSwoLU2NhblJlcXVlc3QSDgoGcHJlZml4GAEgASgMEg4KBmN1cnNvchgCIAEoCRISCgVzcGFjZRgDIAEoDEgAiAEBQggKBl9zcGFjZSIsCgxTY2FuUmVzcG9uc2USDAoEa2V5cxgBIAMoDBIOCgZjdXJzb3IYAiABKAkirgEKDFJhbmdlUmVxdWVzdBIOCgZwcmVmaXgYASABKAwSDQoFc3RhcnQYAiABKAwSCwoDZW5kGAMgASgMEg8KB3JldmVyc2UYBCABKAgSDQoFbGltaXQYBSABKA0SDgoGY3Vyc29yGAYgASgJEhEKCWRlbGltaXRlchgHIAEoDBIRCglrZXlzX29ubHkYCCABKAgSEgoFc3BhY2UYCSABKAxIAIgBAUIICgZfc3BhY2UiXAoIUmFuZ2VSb3cSCwoDa2V5GAEgASgMEhIKBXZhbHVlGAIgASgMSACIAQESEgoKY29sbGVjdGlvbhgDIAEoCRIRCglpc19mb2xkZXIYBCABKAhCCAoGX3ZhbHVlIkEKDVJhbmdlUmVzcG9uc2USIAoEcm93cxgBIAMoCzISLm1lbWRiLnYxLlJhbmdlUm93Eg4KBmN1cnNvchgCIAEoCSJxCgxXYXRjaFJlcXVlc3QSDgoGcHJlZml4GAEgASgMEgwKBGZyb20YAiABKAkSEAoIY291bnRlcnMYAyABKAgSEwoLY29sbGVjdGlvbnMYBCABKAgSEgoFc3BhY2UYBSABKAxIAIgBAUIICgZfc3BhY2Ui4QIKDVdhdGNoUmVzcG9uc2USKgoEa2luZBgBIAEoDjIcLm1lbWRiLnYxLldhdGNoUmVzcG9uc2UuS2luZBILCgNrZXkYAiABKAwSDQoFdmFsdWUYAyABKAwSHgoFc3RhbXAYBCABKAsyDy5tZW1kYi52MS5TdGFtcBIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBINCgV0b2tlbhgGIAEoCRISCgpjb2xsZWN0aW9uGAcgASgJEhAKCGlzX3dob2xlGAggASgIIoIBCgRLaW5kEhQKEEtJTkRfVU5TUEVDSUZJRUQQABIMCghLSU5EX1BVVBABEg8KC0tJTkRfREVMRVRFEAISDAoIS0lORF9HQVAQAxIPCgtLSU5EX1NZTkNFRBAEEhEKDUtJTkRfUFJPR1JFU1MQBRITCg9LSU5EX0NPTExFQ1RJT04QBiJkCg5DaGFuZ2VzUmVxdWVzdBINCgVzcGFjZRgBIAEoDBIOCgZwcmVmaXgYAiABKAwSDQoFc2luY2UYAyABKAkSDAoEbGl2ZRgEIAEoCBIWCg53aXRob3V0X3ZhbHVlcxgFIAEoCCKUAwoPQ2hhbmdlc1Jlc3BvbnNlEjIKB2NsZWFyZWQYASADKAsyIS5tZW1kYi52MS5DaGFuZ2VzUmVzcG9uc2UuQ2xlYXJlZBIrCgRwdXRzGAIgAygLMh0ubWVtZGIudjEuQ2hhbmdlc1Jlc3BvbnNlLlB1dBINCgV0b2tlbhgDIAEoCRIQCghpc193aG9sZRgEIAEoCBIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBpHCgdDbGVhcmVkEhIKBWFmdGVyGAEgASgMSACIAQESEwoGYmVmb3JlGAIgASgMSAGIAQFCCAoGX2FmdGVyQgkKB19iZWZvcmUahQEKA1B1dBILCgNrZXkYASABKAwSEgoFdmFsdWUYAiABKAxIAIgBARISCgpjb2xsZWN0aW9uGAMgASgJEg8KB3ZlcnNpb24YBCABKAQSLgoKZXhwaXJlc19hdBgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCCAoGX3ZhbHVlIkwKB0ZhaWx1cmUSDAoEY29kZRgBIAEoCRIiCgdvdXRjb21lGAIgASgOMhEubWVtZGIudjEuT3V0Y29tZRIPCgdtZXNzYWdlGAMgASgJIk0KEFF1b3J1bUdldFJlcXVlc3QSCwoDa2V5GAEgASgMEhEKB3JlcGxpZXMYAiABKA1IABINCgNhbGwYAyABKAhIAEIKCghyZXF1aXJlZCLGAgoRUXVvcnVtR2V0UmVzcG9uc2USEgoFdmFsdWUYASABKAxIAIgBARIeCgVzdGFtcBgCIAEoCzIPLm1lbWRiLnYxLlN0YW1wEi4KCmV4cGlyZXNfYXQYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBmFncmVlZBgEIAEoCBI3CglyZXNwb25zZXMYBSADKAsyJC5tZW1kYi52MS5RdW9ydW1HZXRSZXNwb25zZS5SZXNwb25zZRp6CghSZXNwb25zZRIMCgRub2RlGAEgASgNEhIKBXZhbHVlGAIgASgMSACIAQESHgoFc3RhbXAYAyABKAsyDy5tZW1kYi52MS5TdGFtcBIiCgdmYWlsdXJlGAQgASgLMhEubWVtZGIudjEuRmFpbHVyZUIICgZfdmFsdWVCCAoGX3ZhbHVlIk0KEUdldENvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSKgoLY29uc2lzdGVuY3kYAiABKA4yFS5tZW1kYi52MS5Db25zaXN0ZW5jeSIjChJHZXRDb3VudGVyUmVzcG9uc2USDQoFdmFsdWUYASABKBIi4AEKE0FkZFRvQ291bnRlclJlcXVlc3QSDAoEbmFtZRgBIAEoDBITCgZhbW91bnQYAiABKBJIAIgBARIqCgtjb25zaXN0ZW5jeRgDIAEoDjIVLm1lbWRiLnYxLkNvbnNpc3RlbmN5EiYKA3R0bBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIuCgpleHBpcmVzX2F0GAUgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCg9pZGVtcG90ZW5jeV9rZXkYBiABKAlCCQoHX2Ftb3VudCIwChRBZGRUb0NvdW50ZXJSZXNwb25zZRIQCgNzdW0YASABKBJIAIgBAUIGCgRfc3VtItEBChZUcnlBZGRUb0NvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwSEwoGYW1vdW50GAIgASgSSACIAQESEAoDbWF4GAMgASgSSAGIAQESJgoDdHRsGAQgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEi4KCmV4cGlyZXNfYXQYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCUIJCgdfYW1vdW50QgYKBF9tYXgiawoXVHJ5QWRkVG9Db3VudGVyUmVzcG9uc2USDQoFYWRkZWQYASABKAgSEQoJcmVtYWluaW5nGAIgASgEEi4KC3JldHJ5X2FmdGVyGAMgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIiQKFERlbGV0ZUNvdW50ZXJSZXF1ZXN0EgwKBG5hbWUYASABKAwiFwoVRGVsZXRlQ291bnRlclJlc3BvbnNlIjMKEUxpc3RTcGFjZXNSZXF1ZXN0Eg4KBnByZWZpeBgBIAEoDBIOCgZjdXJzb3IYAiABKAkiMwoSTGlzdFNwYWNlc1Jlc3BvbnNlEg0KBW5hbWVzGAEgAygMEg4KBmN1cnNvchgCIAEoCSIfCg9HZXRTcGFjZVJlcXVlc3QSDAoEbmFtZRgBIAEoDCJ/ChBHZXRTcGFjZVJlc3BvbnNlEgwKBGtleXMYASABKAQSDQoFYnl0ZXMYAiABKAQSLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDAoEam9icxgEIAEoBBIQCghyZWNlaXB0cxgFIAEoBCJ6ChJFeHBpcmVTcGFjZVJlcXVlc3QSDAoEbmFtZRgBIAEoDBImCgN0dGwYAiABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SLgoKZXhwaXJlc19hdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiJAoTRXhwaXJlU3BhY2VSZXNwb25zZRINCgVmb3VuZBgBIAEoCCIgChBEcm9wU3BhY2VSZXF1ZXN0EgwKBG5hbWUYASABKAwiIgoRRHJvcFNwYWNlUmVzcG9uc2USDQoFZm91bmQYASABKAgqhAEKC0NvbnNpc3RlbmN5EhsKF0NPTlNJU1RFTkNZX1VOU1BFQ0lGSUVEEAASEwoPQ09OU0lTVEVOQ1lfT05FEAESFgoSQ09OU0lTVEVOQ1lfUVVPUlVNEAISEwoPQ09OU0lTVEVOQ1lfQUxMEAMSFgoSQ09OU0lTVEVOQ1lfU0VSSUFMEAQqUAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASFwoTT1VUQ09NRV9OT1RfQVBQTElFRBABEhMKD09VVENPTUVfVU5LTk9XThACMrUKCghLZXlWYWx1ZRIyCgNHZXQSFC5tZW1kYi52MS5HZXRSZXF1ZXN0GhUubWVtZGIudjEuR2V0UmVzcG9uc2USMgoDU2V0EhQubWVtZGIudjEuU2V0UmVxdWVzdBoVLm1lbWRiLnYxLlNldFJlc3BvbnNlEjsKBkRlbGV0ZRIXLm1lbWRiLnYxLkRlbGV0ZVJlcXVlc3QaGC5tZW1kYi52MS5EZWxldGVSZXNwb25zZRI7CgZDaGFuZ2USFy5tZW1kYi52MS5DaGFuZ2VSZXF1ZXN0GhgubWVtZGIudjEuQ2hhbmdlUmVzcG9uc2USPgoHR2V0TWFueRIYLm1lbWRiLnYxLkdldE1hbnlSZXF1ZXN0GhkubWVtZGIudjEuR2V0TWFueVJlc3BvbnNlEj4KB1NldE1hbnkSGC5tZW1kYi52MS5TZXRNYW55UmVxdWVzdBoZLm1lbWRiLnYxLlNldE1hbnlSZXNwb25zZRIyCgNBZGQSFC5tZW1kYi52MS5BZGRSZXF1ZXN0GhUubWVtZGIudjEuQWRkUmVzcG9uc2USRAoJUXVvcnVtR2V0EhoubWVtZGIudjEuUXVvcnVtR2V0UmVxdWVzdBobLm1lbWRiLnYxLlF1b3J1bUdldFJlc3BvbnNlEkcKCkdldENvdW50ZXISGy5tZW1kYi52MS5HZXRDb3VudGVyUmVxdWVzdBocLm1lbWRiLnYxLkdldENvdW50ZXJSZXNwb25zZRJNCgxBZGRUb0NvdW50ZXISHS5tZW1kYi52MS5BZGRUb0NvdW50ZXJSZXF1ZXN0Gh4ubWVtZGIudjEuQWRkVG9Db3VudGVyUmVzcG9uc2USVgoPVHJ5QWRkVG9Db3VudGVyEiAubWVtZGIudjEuVHJ5QWRkVG9Db3VudGVyUmVxdWVzdBohLm1lbWRiLnYxLlRyeUFkZFRvQ291bnRlclJlc3BvbnNlElAKDURlbGV0ZUNvdW50ZXISHi5tZW1kYi52MS5EZWxldGVDb3VudGVyUmVxdWVzdBofLm1lbWRiLnYxLkRlbGV0ZUNvdW50ZXJSZXNwb25zZRI1CgRTY2FuEhUubWVtZGIudjEuU2NhblJlcXVlc3QaFi5tZW1kYi52MS5TY2FuUmVzcG9uc2USOAoFUmFuZ2USFi5tZW1kYi52MS5SYW5nZVJlcXVlc3QaFy5tZW1kYi52MS5SYW5nZVJlc3BvbnNlEjoKBVdhdGNoEhYubWVtZGIudjEuV2F0Y2hSZXF1ZXN0GhcubWVtZGIudjEuV2F0Y2hSZXNwb25zZTABEkAKB0NoYW5nZXMSGC5tZW1kYi52MS5DaGFuZ2VzUmVxdWVzdBoZLm1lbWRiLnYxLkNoYW5nZXNSZXNwb25zZTABEkcKCkxpc3RTcGFjZXMSGy5tZW1kYi52MS5MaXN0U3BhY2VzUmVxdWVzdBocLm1lbWRiLnYxLkxpc3RTcGFjZXNSZXNwb25zZRJBCghHZXRTcGFjZRIZLm1lbWRiLnYxLkdldFNwYWNlUmVxdWVzdBoaLm1lbWRiLnYxLkdldFNwYWNlUmVzcG9uc2USSgoLRXhwaXJlU3BhY2USHC5tZW1kYi52MS5FeHBpcmVTcGFjZVJlcXVlc3QaHS5tZW1kYi52MS5FeHBpcmVTcGFjZVJlc3BvbnNlEkQKCURyb3BTcGFjZRIaLm1lbWRiLnYxLkRyb3BTcGFjZVJlcXVlc3QaGy5tZW1kYi52MS5Ecm9wU3BhY2VSZXNwb25zZWIGcHJvdG8z", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * Names one version of a key. The stamps of a key only grow.
@@ -831,6 +831,13 @@ export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
    * @generated from field: string collection = 7;
    */
   collection: string;
+
+  /**
+   * In the watch of a space: with this response, all that was reported is a state which the space had.
+   *
+   * @generated from field: bool is_whole = 8;
+   */
+  isWhole: boolean;
 };
 
 /**
@@ -904,6 +911,159 @@ export const WatchResponse_KindSchema: GenEnum<WatchResponse_Kind> = /*@__PURE__
   enumDesc(file_memdb, 21, 0);
 
 /**
+ * @generated from message memdb.v1.ChangesRequest
+ */
+export type ChangesRequest = Message<"memdb.v1.ChangesRequest"> & {
+  /**
+   * @generated from field: bytes space = 1;
+   */
+  space: Uint8Array;
+
+  /**
+   * Only keys that begin so.
+   *
+   * @generated from field: bytes prefix = 2;
+   */
+  prefix: Uint8Array;
+
+  /**
+   * The token of a response to go on behind. When empty, everything is cleared and sent.
+   *
+   * @generated from field: string since = 3;
+   */
+  since: string;
+
+  /**
+   * Goes on after the first whole response, and waits for further changes.
+   *
+   * @generated from field: bool live = 4;
+   */
+  live: boolean;
+
+  /**
+   * @generated from field: bool without_values = 5;
+   */
+  withoutValues: boolean;
+};
+
+/**
+ * Describes the message memdb.v1.ChangesRequest.
+ * Use `create(ChangesRequestSchema)` to create a new message.
+ */
+export const ChangesRequestSchema: GenMessage<ChangesRequest> = /*@__PURE__*/
+  messageDesc(file_memdb, 22);
+
+/**
+ * To keep a copy, delete its keys in each cleared range, and then store the puts.
+ *
+ * @generated from message memdb.v1.ChangesResponse
+ */
+export type ChangesResponse = Message<"memdb.v1.ChangesResponse"> & {
+  /**
+   * @generated from field: repeated memdb.v1.ChangesResponse.Cleared cleared = 1;
+   */
+  cleared: ChangesResponse_Cleared[];
+
+  /**
+   * @generated from field: repeated memdb.v1.ChangesResponse.Put puts = 2;
+   */
+  puts: ChangesResponse_Put[];
+
+  /**
+   * @generated from field: string token = 3;
+   */
+  token: string;
+
+  /**
+   * Whether the copy then is a state that the space had.
+   *
+   * @generated from field: bool is_whole = 4;
+   */
+  isWhole: boolean;
+
+  /**
+   * When the whole space expires.
+   *
+   * @generated from field: google.protobuf.Timestamp expires_at = 5;
+   */
+  expiresAt?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.ChangesResponse.
+ * Use `create(ChangesResponseSchema)` to create a new message.
+ */
+export const ChangesResponseSchema: GenMessage<ChangesResponse> = /*@__PURE__*/
+  messageDesc(file_memdb, 23);
+
+/**
+ * The keys with the prefix that lie strictly between two others. An absent bound is an edge of the prefix.
+ *
+ * @generated from message memdb.v1.ChangesResponse.Cleared
+ */
+export type ChangesResponse_Cleared = Message<"memdb.v1.ChangesResponse.Cleared"> & {
+  /**
+   * @generated from field: optional bytes after = 1;
+   */
+  after?: Uint8Array | undefined;
+
+  /**
+   * @generated from field: optional bytes before = 2;
+   */
+  before?: Uint8Array | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.ChangesResponse.Cleared.
+ * Use `create(ChangesResponse_ClearedSchema)` to create a new message.
+ */
+export const ChangesResponse_ClearedSchema: GenMessage<ChangesResponse_Cleared> = /*@__PURE__*/
+  messageDesc(file_memdb, 23, 0);
+
+/**
+ * @generated from message memdb.v1.ChangesResponse.Put
+ */
+export type ChangesResponse_Put = Message<"memdb.v1.ChangesResponse.Put"> & {
+  /**
+   * @generated from field: bytes key = 1;
+   */
+  key: Uint8Array;
+
+  /**
+   * Absent for a collection.
+   *
+   * @generated from field: optional bytes value = 2;
+   */
+  value?: Uint8Array | undefined;
+
+  /**
+   * Of a key that holds a collection: "hash", "set", "zset", "list" or "stream".
+   *
+   * @generated from field: string collection = 3;
+   */
+  collection: string;
+
+  /**
+   * @generated from field: uint64 version = 4;
+   */
+  version: bigint;
+
+  /**
+   * The key's own expiry.
+   *
+   * @generated from field: google.protobuf.Timestamp expires_at = 5;
+   */
+  expiresAt?: Timestamp | undefined;
+};
+
+/**
+ * Describes the message memdb.v1.ChangesResponse.Put.
+ * Use `create(ChangesResponse_PutSchema)` to create a new message.
+ */
+export const ChangesResponse_PutSchema: GenMessage<ChangesResponse_Put> = /*@__PURE__*/
+  messageDesc(file_memdb, 23, 1);
+
+/**
  * @generated from message memdb.v1.Failure
  */
 export type Failure = Message<"memdb.v1.Failure"> & {
@@ -932,7 +1092,7 @@ export type Failure = Message<"memdb.v1.Failure"> & {
  * Use `create(FailureSchema)` to create a new message.
  */
 export const FailureSchema: GenMessage<Failure> = /*@__PURE__*/
-  messageDesc(file_memdb, 22);
+  messageDesc(file_memdb, 24);
 
 /**
  * @generated from message memdb.v1.QuorumGetRequest
@@ -968,7 +1128,7 @@ export type QuorumGetRequest = Message<"memdb.v1.QuorumGetRequest"> & {
  * Use `create(QuorumGetRequestSchema)` to create a new message.
  */
 export const QuorumGetRequestSchema: GenMessage<QuorumGetRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 23);
+  messageDesc(file_memdb, 25);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse
@@ -1009,7 +1169,7 @@ export type QuorumGetResponse = Message<"memdb.v1.QuorumGetResponse"> & {
  * Use `create(QuorumGetResponseSchema)` to create a new message.
  */
 export const QuorumGetResponseSchema: GenMessage<QuorumGetResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 24);
+  messageDesc(file_memdb, 26);
 
 /**
  * @generated from message memdb.v1.QuorumGetResponse.Response
@@ -1043,7 +1203,7 @@ export type QuorumGetResponse_Response = Message<"memdb.v1.QuorumGetResponse.Res
  * Use `create(QuorumGetResponse_ResponseSchema)` to create a new message.
  */
 export const QuorumGetResponse_ResponseSchema: GenMessage<QuorumGetResponse_Response> = /*@__PURE__*/
-  messageDesc(file_memdb, 24, 0);
+  messageDesc(file_memdb, 26, 0);
 
 /**
  * @generated from message memdb.v1.GetCounterRequest
@@ -1065,7 +1225,7 @@ export type GetCounterRequest = Message<"memdb.v1.GetCounterRequest"> & {
  * Use `create(GetCounterRequestSchema)` to create a new message.
  */
 export const GetCounterRequestSchema: GenMessage<GetCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 25);
+  messageDesc(file_memdb, 27);
 
 /**
  * @generated from message memdb.v1.GetCounterResponse
@@ -1082,7 +1242,7 @@ export type GetCounterResponse = Message<"memdb.v1.GetCounterResponse"> & {
  * Use `create(GetCounterResponseSchema)` to create a new message.
  */
 export const GetCounterResponseSchema: GenMessage<GetCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 26);
+  messageDesc(file_memdb, 28);
 
 /**
  * @generated from message memdb.v1.AddToCounterRequest
@@ -1130,7 +1290,7 @@ export type AddToCounterRequest = Message<"memdb.v1.AddToCounterRequest"> & {
  * Use `create(AddToCounterRequestSchema)` to create a new message.
  */
 export const AddToCounterRequestSchema: GenMessage<AddToCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 27);
+  messageDesc(file_memdb, 29);
 
 /**
  * @generated from message memdb.v1.AddToCounterResponse
@@ -1149,7 +1309,7 @@ export type AddToCounterResponse = Message<"memdb.v1.AddToCounterResponse"> & {
  * Use `create(AddToCounterResponseSchema)` to create a new message.
  */
 export const AddToCounterResponseSchema: GenMessage<AddToCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 28);
+  messageDesc(file_memdb, 30);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterRequest
@@ -1199,7 +1359,7 @@ export type TryAddToCounterRequest = Message<"memdb.v1.TryAddToCounterRequest"> 
  * Use `create(TryAddToCounterRequestSchema)` to create a new message.
  */
 export const TryAddToCounterRequestSchema: GenMessage<TryAddToCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 29);
+  messageDesc(file_memdb, 31);
 
 /**
  * @generated from message memdb.v1.TryAddToCounterResponse
@@ -1232,7 +1392,7 @@ export type TryAddToCounterResponse = Message<"memdb.v1.TryAddToCounterResponse"
  * Use `create(TryAddToCounterResponseSchema)` to create a new message.
  */
 export const TryAddToCounterResponseSchema: GenMessage<TryAddToCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 30);
+  messageDesc(file_memdb, 32);
 
 /**
  * @generated from message memdb.v1.DeleteCounterRequest
@@ -1249,7 +1409,7 @@ export type DeleteCounterRequest = Message<"memdb.v1.DeleteCounterRequest"> & {
  * Use `create(DeleteCounterRequestSchema)` to create a new message.
  */
 export const DeleteCounterRequestSchema: GenMessage<DeleteCounterRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 31);
+  messageDesc(file_memdb, 33);
 
 /**
  * @generated from message memdb.v1.DeleteCounterResponse
@@ -1262,7 +1422,7 @@ export type DeleteCounterResponse = Message<"memdb.v1.DeleteCounterResponse"> & 
  * Use `create(DeleteCounterResponseSchema)` to create a new message.
  */
 export const DeleteCounterResponseSchema: GenMessage<DeleteCounterResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 32);
+  messageDesc(file_memdb, 34);
 
 /**
  * @generated from message memdb.v1.ListSpacesRequest
@@ -1288,7 +1448,7 @@ export type ListSpacesRequest = Message<"memdb.v1.ListSpacesRequest"> & {
  * Use `create(ListSpacesRequestSchema)` to create a new message.
  */
 export const ListSpacesRequestSchema: GenMessage<ListSpacesRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 33);
+  messageDesc(file_memdb, 35);
 
 /**
  * @generated from message memdb.v1.ListSpacesResponse
@@ -1314,7 +1474,7 @@ export type ListSpacesResponse = Message<"memdb.v1.ListSpacesResponse"> & {
  * Use `create(ListSpacesResponseSchema)` to create a new message.
  */
 export const ListSpacesResponseSchema: GenMessage<ListSpacesResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 34);
+  messageDesc(file_memdb, 36);
 
 /**
  * @generated from message memdb.v1.GetSpaceRequest
@@ -1331,7 +1491,7 @@ export type GetSpaceRequest = Message<"memdb.v1.GetSpaceRequest"> & {
  * Use `create(GetSpaceRequestSchema)` to create a new message.
  */
 export const GetSpaceRequestSchema: GenMessage<GetSpaceRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 35);
+  messageDesc(file_memdb, 37);
 
 /**
  * @generated from message memdb.v1.GetSpaceResponse
@@ -1343,7 +1503,7 @@ export type GetSpaceResponse = Message<"memdb.v1.GetSpaceResponse"> & {
   keys: bigint;
 
   /**
-   * About what their names and values take.
+   * About what all that it holds takes.
    *
    * @generated from field: uint64 bytes = 2;
    */
@@ -1355,6 +1515,16 @@ export type GetSpaceResponse = Message<"memdb.v1.GetSpaceResponse"> & {
    * @generated from field: google.protobuf.Timestamp expires_at = 3;
    */
   expiresAt?: Timestamp | undefined;
+
+  /**
+   * @generated from field: uint64 jobs = 4;
+   */
+  jobs: bigint;
+
+  /**
+   * @generated from field: uint64 receipts = 5;
+   */
+  receipts: bigint;
 };
 
 /**
@@ -1362,7 +1532,7 @@ export type GetSpaceResponse = Message<"memdb.v1.GetSpaceResponse"> & {
  * Use `create(GetSpaceResponseSchema)` to create a new message.
  */
 export const GetSpaceResponseSchema: GenMessage<GetSpaceResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 36);
+  messageDesc(file_memdb, 38);
 
 /**
  * @generated from message memdb.v1.ExpireSpaceRequest
@@ -1391,7 +1561,7 @@ export type ExpireSpaceRequest = Message<"memdb.v1.ExpireSpaceRequest"> & {
  * Use `create(ExpireSpaceRequestSchema)` to create a new message.
  */
 export const ExpireSpaceRequestSchema: GenMessage<ExpireSpaceRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 37);
+  messageDesc(file_memdb, 39);
 
 /**
  * @generated from message memdb.v1.ExpireSpaceResponse
@@ -1410,7 +1580,7 @@ export type ExpireSpaceResponse = Message<"memdb.v1.ExpireSpaceResponse"> & {
  * Use `create(ExpireSpaceResponseSchema)` to create a new message.
  */
 export const ExpireSpaceResponseSchema: GenMessage<ExpireSpaceResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 38);
+  messageDesc(file_memdb, 40);
 
 /**
  * @generated from message memdb.v1.DropSpaceRequest
@@ -1427,7 +1597,7 @@ export type DropSpaceRequest = Message<"memdb.v1.DropSpaceRequest"> & {
  * Use `create(DropSpaceRequestSchema)` to create a new message.
  */
 export const DropSpaceRequestSchema: GenMessage<DropSpaceRequest> = /*@__PURE__*/
-  messageDesc(file_memdb, 39);
+  messageDesc(file_memdb, 41);
 
 /**
  * @generated from message memdb.v1.DropSpaceResponse
@@ -1446,7 +1616,7 @@ export type DropSpaceResponse = Message<"memdb.v1.DropSpaceResponse"> & {
  * Use `create(DropSpaceResponseSchema)` to create a new message.
  */
 export const DropSpaceResponseSchema: GenMessage<DropSpaceResponse> = /*@__PURE__*/
-  messageDesc(file_memdb, 40);
+  messageDesc(file_memdb, 42);
 
 /**
  * How many replicas answer before the call does.
@@ -1694,6 +1864,16 @@ export const KeyValue: GenService<{
     output: typeof WatchResponseSchema;
   },
   /**
+   * What has changed in a space since a token, which never expires. A live call never ends without an error.
+   *
+   * @generated from rpc memdb.v1.KeyValue.Changes
+   */
+  changes: {
+    methodKind: "server_streaming";
+    input: typeof ChangesRequestSchema;
+    output: typeof ChangesResponseSchema;
+  },
+  /**
    * A page of the names of spaces, in order.
    *
    * @generated from rpc memdb.v1.KeyValue.ListSpaces
@@ -1724,7 +1904,7 @@ export const KeyValue: GenService<{
     output: typeof ExpireSpaceResponseSchema;
   },
   /**
-   * Deletes a space with all its keys, in one step.
+   * Deletes a space with all its keys and jobs, in one step.
    *
    * @generated from rpc memdb.v1.KeyValue.DropSpace
    */

@@ -60,7 +60,7 @@ function buildStep(space: Space, definition: IndexDefinition, most: number): boo
   return space.buildIndex(definition, most);
 }
 
-/** `memdb.define definition…`, as the first write of a commit, which fails unless its unique indexes are complete. */
+/** `memdb.define definition…`, before writes that must not run unless its unique indexes are complete. */
 function define(keys: KeySpace, words: Arguments): Reply {
   const space = markedSpaceOf(keys);
   for (const definition of words.map(definitionOf)) {

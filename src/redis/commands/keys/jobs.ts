@@ -1,4 +1,5 @@
 import { JOB_ID_BYTES, JOB_LIMITS, JOB_STATES, JobCommand, type JobState, ONCE_MS } from '@memdb/protocol';
+import { isJson } from '../../../collections/spaces/json-members.js';
 import { SpaceJobs } from '../../../collections/spaces/space-jobs.js';
 import { type Job, newJob, type RetryPolicy, type SpaceQueue } from '../../../collections/spaces/space-queue.js';
 import { isValidExpiry } from '../../../model/record.js';
@@ -70,6 +71,7 @@ const adding =
 function checkJob(data: string, key: string): void {
   checkBytes('The data of the job', data, JOB_LIMITS.dataBytes);
   checkBytes('The key of the job', key, JOB_LIMITS.keyBytes);
+  if (!isJson(data)) throw new RedisError('ERR the data of a job is JSON, so text needs quotes');
 }
 
 /** `queue data px|pxat ms key append|replace|skip`: the id, or nil if the job is skipped. */

@@ -1,8 +1,8 @@
-import { boundAbovePrefix, RANGE_ROWS_MAX, SpaceCommand } from '@memdb/protocol';
+import { ABOVE_ALL_NAMES, boundAbovePrefix, RANGE_ROWS_MAX, SpaceCommand } from '@memdb/protocol';
 import { STRING_TYPE } from '../../../collections/entry.js';
 import { decodeToken, encodeToken, isTokenText } from '../../../collections/spaces/changes-token.js';
 import { changesOf } from '../../../collections/spaces/space-changes.js';
-import { guardOf, type PageParts } from '../../../collections/spaces/space-part.js';
+import { guardOf, type PageParts, type SpacePart } from '../../../collections/spaces/space-part.js';
 import { sized } from '../../../collections/tree-node.js';
 import { type Arguments, numberOf } from '../core/arguments.js';
 import { type Command, commandsOf, NO_KEYS } from '../core/command.js';
@@ -14,23 +14,24 @@ import { spaceOf } from './space.js';
 
 const { read } = commandsOf('internal');
 
-/** `memdb.changes prefix token limit values`. A page bounds its own work. */
-function changes(keys: KeySpace, [prefix, text, limit, values]: Arguments): Reply {
+/** `memdb.changes prefix token limit values [all]`. A page bounds its own work. */
+function changes(keys: KeySpace, [prefix, text, limit, values, all]: Arguments): Reply {
   const space = spaceOf(keys);
   if (!isTokenText(text)) throw new RedisError('ERR this is no token of the changes of a space');
   const subject = sized(space.identity) + sized(prefix);
   const wantsValues = values === '1';
+  const given = decodeToken(text, subject);
   const request = {
     prefix,
-    token: decodeToken(text, subject) ?? { since: 0 },
+    token: given === undefined || all !== undefined ? { since: 0 } : given,
     limit: Math.max(1, Math.min(numberOf(limit), RANGE_ROWS_MAX)),
     wantsValues,
   };
   return space.pages.work.withoutLimit(() => {
     space.settle();
     const { cleared, puts, token, isWhole, isEmpty } = changesOf(space.keys, request);
-    const all = { from: prefix, to: boundAbovePrefix(prefix) };
-    space.lastPage = { rows: puts.length, read: all, rest: token.pass && all };
+    const part = { from: prefix, to: boundAbovePrefix(prefix) };
+    space.lastPage = { rows: puts.length, read: part, rest: token.pass && part };
     return [
       encodeToken(token, subject),
       Number(isWhole),
@@ -41,6 +42,7 @@ function changes(keys: KeySpace, [prefix, text, limit, values]: Arguments): Repl
         const value = wantsValues && entry.type === STRING_TYPE ? entry.text : null;
         return [name, entry.type, value, entry.version, entry.expiresAtMs];
       }),
+      Number(given === undefined),
     ];
   });
 }
@@ -57,22 +59,24 @@ function guard(keys: KeySpace): Reply {
   return guardOf(space.keys, space.nowMs, lastPageOf(keys).read);
 }
 
-/**
- * `memdb.hold rows`: nil unless the last page has left something to read, and has fewer rows than that; 0 is any number. Otherwise the
- * guard of the rest, and a pin if the node gives one.
- */
-function hold(keys: KeySpace, [wanted]: Arguments): Reply {
+/** The guard of a part, and a pin if the node gives one. */
+function pin(keys: KeySpace, part: SpacePart): Reply {
   const space = spaceOf(keys);
+  space.settle();
+  return [...guardOf(space.keys, space.nowMs, part), ...(space.host?.pin() ?? [])];
+}
+
+/** `memdb.hold rows`: pins the rest of the last page, if there is one and the page has fewer rows than that; 0 is any number. */
+function hold(keys: KeySpace, [wanted]: Arguments): Reply {
   const { rows, rest } = lastPageOf(keys);
-  if (rest === undefined || rows >= (numberOf(wanted) || Number.POSITIVE_INFINITY)) return null;
-  return [...guardOf(space.keys, space.nowMs, rest), ...(space.host?.pin() ?? [])];
+  return rest === undefined || rows >= (numberOf(wanted) || Number.POSITIVE_INFINITY) ? null : pin(keys, rest);
 }
 
 export const SPACE_READS: readonly Command[] = [
-  read(SpaceCommand.changes, 5, changes, { keys: NO_KEYS }),
+  read(SpaceCommand.changes, -5, changes, { keys: NO_KEYS }),
   read(SpaceCommand.guard, 1, guard, { keys: NO_KEYS }),
   read(SpaceCommand.hold, 2, hold, { keys: NO_KEYS }),
-  read(SpaceCommand.pin, 1, (keys) => spaceOf(keys).host?.pin() ?? null, { keys: NO_KEYS }),
+  read(SpaceCommand.pin, 1, (keys) => pin(keys, { from: '', to: ABOVE_ALL_NAMES }), { keys: NO_KEYS }),
   // The node has chosen the root by it.
   read(SpaceCommand.at, -2, () => OK, { keys: NO_KEYS }),
 ];

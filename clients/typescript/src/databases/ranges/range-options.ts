@@ -1,6 +1,6 @@
 import { ABOVE_ALL_NAMES, byteText, DELIMITER_BYTES_MAX, KEY_BYTES_HARD_MAX, type RangeRequest } from '@memdb/protocol';
 import { checkedName, checkedOptions, prefixOf } from '../../calls/arguments.js';
-import { checkOptions } from '../../calls/call-options.js';
+import { checkOptions, flagOf } from '../../calls/call-options.js';
 import type { Key, OperationOptions } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
 import { bytesOf, isBytes } from '../../request/text.js';
@@ -22,21 +22,29 @@ export interface RangeOptions extends OperationOptions {
   readonly delimiter?: Key | undefined;
   /** With false, no row has a value. */
   readonly values?: boolean | undefined;
+  /** In a space, false lets each page show its own moment. By default all show one, or the range fails with `snapshot-lost`. */
+  readonly snapshot?: boolean | undefined;
 }
+
+/** The limits of the transaction cover its ranges. */
+export type TransactionRangeOptions = Omit<RangeOptions, 'timeoutMs' | 'signal' | 'snapshot'>;
 
 /** The checked options of a range. Its names are as they are stored, with one character for each byte. */
 export interface RangeTerms extends Omit<RangeRequest, 'database' | 'position'> {
   readonly keyPrefix: string;
   readonly cursor: string;
+  /** Undefined reads one moment where the cluster can. */
+  readonly snapshot: boolean | undefined;
   readonly ofPages: OperationOptions;
 }
 
 /** Throws MemDbError. */
-export function rangeTermsOf(options: RangeOptions, keyPrefixText: string): RangeTerms {
-  const { prefix, start, end, reverse, limit, cursor, delimiter, values, ...ofPages } = checkedOptions(options);
+export function rangeTermsOf(options: RangeOptions, keyPrefixText: string, hasMoments = false): RangeTerms {
+  const { prefix, start, end, reverse, limit, cursor, delimiter, values, snapshot, ...ofPages } =
+    checkedOptions(options);
   if (('from' in ofPages && ofPages.from !== undefined) || 'to' in ofPages)
     throw badArgument('the bounds of a range are start and end.');
-  checkOptions('a range', options);
+  checkOptions('a range', hasMoments && snapshot !== undefined ? { ...options, snapshot: undefined } : options);
   const keyPrefix = keyPrefixText && byteText(bytesOf(keyPrefixText));
   const from = nameOf('start', start ?? '', KEY_BYTES_HARD_MAX + 1);
   const to = end === undefined ? ABOVE_ALL_NAMES : nameOf('end', end, KEY_BYTES_HARD_MAX + 1);
@@ -56,6 +64,7 @@ export function rangeTermsOf(options: RangeOptions, keyPrefixText: string): Rang
     limit: limit ?? Number.POSITIVE_INFINITY,
     delimiter: nameOf('delimiter', delimiter ?? '', DELIMITER_BYTES_MAX),
     cursor: String(cursor ?? ''),
+    snapshot: snapshot === undefined ? undefined : flagOf('snapshot', snapshot, true),
     ofPages,
   };
 }
@@ -67,9 +76,4 @@ function nameOf(option: string, given: Key, bytesMax: number): string {
   const name = byteText(bytesOf(checkedName(given)));
   if (name.length > bytesMax) throw badArgument(`${option} has ${name.length} bytes, and may have ${bytesMax}.`);
   return name;
-}
-
-function flagOf(option: string, given: boolean | undefined, byDefault: boolean): boolean {
-  if (given === undefined || typeof given === 'boolean') return given ?? byDefault;
-  throw badArgument(`${option} is true or false, not ${JSON.stringify(String(given))}.`);
 }

@@ -5,13 +5,14 @@ import {
   MemDbError,
   positionAfter,
   RANGE_ROWS_MAX,
+  type RangeFilter,
   type RangeRequest,
   RowKind,
   type WireRangePage,
   type WireRow,
 } from '@memdb/protocol';
 import { stuckCursorError } from '../../calls/scan.js';
-import type { Key, OperationOptions } from '../../options.js';
+import type { Key } from '../../options.js';
 import { textOf } from '../../request/text.js';
 import { runCall, type Store, withCall } from '../../request/tracing.js';
 import { cursorNumberOf, encodeCursor, positionOfCursor } from './range-cursor.js';
@@ -39,12 +40,25 @@ export interface RangePage<Row> {
   readonly isBuilding: boolean;
 }
 
+export type PageRequest = Omit<RangeRequest, 'database'>;
+
+/** The pages of one range. */
+export interface RangePages {
+  ask(request: PageRequest): Promise<WireRangePage>;
+  /** Frees what a node keeps for the next page. That may still be asked for. */
+  close?(): void;
+}
+
 /** Where the pages of ranges come from. */
 export interface RangeSource {
   readonly store: Store;
   readonly keyPrefix: string;
-  /** Returns a function for the pages of one range. */
-  open(options: OperationOptions): (request: Omit<RangeRequest, 'database'>) => Promise<WireRangePage>;
+  /** Whether it takes the option `snapshot`. */
+  readonly hasMoments?: boolean;
+  /** Ties a cursor to what it pages through, if the store does not say that. */
+  readonly cursorNumber?: number;
+  /** The pages need not have the rows that `filter` leaves out. */
+  open(terms: RangeTerms, filter: RangeFilter | undefined): RangePages;
 }
 
 /** Makes a row of what a node has sent, whose name lacks the `keyPrefix`. Undefined leaves it out. */
@@ -73,7 +87,8 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
   readonly #terms: RangeTerms;
   readonly #store: Store;
   readonly #prefix: Key | undefined;
-  readonly #ask: ReturnType<RangeSource['open']>;
+  readonly #cursorNumber: number;
+  readonly #pages: RangePages;
   readonly #read: ReadRow<Row>;
   #rowsLeft: number;
   /** The rows of the last page, and how many of them are taken. */
@@ -86,14 +101,15 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
   #lastCall: Promise<unknown> | undefined;
 
   /** Throws MemDbError for a bad option. */
-  constructor(source: RangeSource, options: RangeOptions, read: ReadRow<Row>) {
-    this.#terms = rangeTermsOf(options, source.keyPrefix);
+  constructor(source: RangeSource, options: RangeOptions, read: ReadRow<Row>, filter?: RangeFilter) {
+    this.#terms = rangeTermsOf(options, source.keyPrefix, source.hasMoments);
+    this.#cursorNumber = source.cursorNumber ?? cursorNumberOf(source.store);
     this.#store = source.store;
     this.#prefix = options.prefix;
-    this.#ask = source.open(this.#terms.ofPages);
+    this.#pages = source.open(this.#terms, filter);
     this.#read = read;
     this.#rowsLeft = this.#terms.limit;
-    this.#position = positionOfCursor(this.#terms, cursorNumberOf(source.store));
+    this.#position = positionOfCursor(this.#terms, this.#cursorNumber);
     this.#next = this.#position;
   }
 
@@ -105,7 +121,7 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
       last === undefined
         ? this.#position
         : positionAfter(byteText(last.name), last.kind === RowKind.folder, this.#terms.isReverse);
-    return encodeCursor(position, this.#terms, cursorNumberOf(this.#store));
+    return encodeCursor(position, this.#terms, this.#cursorNumber);
   }
 
   /** Hot path. */
@@ -144,7 +160,14 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
       if (this.#taken < this.#rows.length) this.#next ??= this.#position;
       this.#rows = this.#rows.slice(0, this.#taken);
       this.#rowsLeft = 0;
+      this.#pages.close?.();
     });
+  }
+
+  /** Called by a `for await` that is left early. It frees the moment of a space. `cursor` stays valid. */
+  async return(): Promise<IteratorResult<Row, undefined>> {
+    this.#pages.close?.();
+    return { done: true, value: undefined };
   }
 
   [Symbol.asyncIterator](): this {
@@ -200,7 +223,7 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
     const position = this.#next as string;
     const limit = Math.min(this.#rowsLeft, RANGE_ROWS_MAX);
     const { rows, next, isBuilding } = await runCall('range', this.#prefix, this.#store, () =>
-      this.#ask({ prefix, from, to, position, isReverse, wantsValues, limit, delimiter }),
+      this.#pages.ask({ prefix, from, to, position, isReverse, wantsValues, limit, delimiter }),
     );
     const advances = next === undefined || (next === position ? isBuilding : next < position === isReverse);
     if (!advances || rows.length > limit) throw stuckCursorError();
