@@ -91,7 +91,7 @@ test('where nodes do not time a lock, a dead holder and each dead waiter cost a 
     for (const name of ['c0', 'c1']) cluster.world.crash(name);
     const waitedMs = msOf(cluster, db.lock('a'));
     for (let count = 0; count < 15; count++)
-      t.regex(await failureOf(visitor.lock('a', { timeoutMs: 100 })), /^timeout not-applied.*100 ms/);
+      t.regex(await failureOf(visitor.lock('a', { timeoutMs: 100 })), /^timeout unknown.*100 ms/);
     t.true((await waitedMs) > 1800 && (await waitedMs) < 1880, `${await waitedMs}`);
   }));
 
@@ -130,7 +130,7 @@ test('a waiter that was evicted joins again, and one that hears no answers does 
     const again = db.lock('a');
     t.true((await msOf(cluster, again)) < 2500);
     stopper.abort();
-    t.regex(await unheard, /^aborted not-applied/);
+    t.regex(await unheard, /^aborted unknown/);
     cluster.world.resume('c0');
     await (await again).release();
     t.true((await waiting).isHeld());
@@ -321,4 +321,27 @@ test('a lock refuses bad arguments and keys that hold something else, and says w
     const waiting = db.lock('b');
     cluster.start(['n1']);
     t.true((await waiting).isHeld());
+  }));
+
+test('a call that gives up says not-applied only if nobody can see it as the holder', (t) =>
+  withClient({}, async (db, cluster) => {
+    const calls: ((deaf: Client, name: string, signal: AbortSignal) => Promise<unknown>)[] = [
+      (deaf, name, signal) => deaf.election(name).campaign('me', { signal }),
+      (deaf, name, signal) => deaf.lock(name, { signal }),
+      (deaf, name) => deaf.tryLock(name, { timeoutMs: 100 }),
+      (deaf, name, signal) => {
+        signal.onabort = () => void deaf.close();
+        return deaf.lock(name);
+      },
+    ];
+    for (const [at, deaf] of (await clientsOn(cluster, calls.length)).entries()) {
+      await (await deaf.lock(`${at}`)).release();
+      cutOff(cluster, `c${at}`, true);
+      const stopper = new AbortController();
+      const failure = failureOf(calls[at](deaf, `${at}`, stopper.signal));
+      await pass(cluster, 50);
+      t.true(await db.contains(`${at}`));
+      stopper.abort();
+      t.regex(await failure, /^\S+ unknown/);
+    }
   }));

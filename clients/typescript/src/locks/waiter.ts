@@ -1,4 +1,4 @@
-import type { MemDbError } from '@memdb/protocol';
+import { MemDbError } from '@memdb/protocol';
 import { closedError } from '../request/failures.js';
 import { Holder } from './holder.js';
 import { Lease } from './lease.js';
@@ -29,8 +29,10 @@ export class Waiter implements Party {
   #lease: Lease;
   /** `outside`: the line was not empty when it tried to take the lock. */
   #state: 'new' | 'inside' | 'outside' | 'ended' = 'new';
-  /** Whether a ticket of its may be in the line. */
-  #isSent = false;
+  /** Whether the edit that brings its ticket into the line is in flight. */
+  #isEntering = false;
+  /** Whether such an edit has taken effect, or has ended with an unknown outcome. */
+  #mayHaveEntered = false;
   /** When it gives up a turn for which its renewals get no timely answer. They would keep the others waiting for ever. */
   #turnEndMs: number = Number.POSITIVE_INFINITY;
 
@@ -60,6 +62,7 @@ export class Waiter implements Party {
     const done = (): void => {
       this.#patience.onAnswer();
       if (this.#state === 'new') this.#state = queues || this.#host.view.placeOf(ticket) === 0 ? 'inside' : 'outside';
+      this.#onEntryEnded(this.#state === 'inside');
     };
     return { party: this, edit: { verb: queues ? 'join' : 'take', ticket }, done };
   }
@@ -91,15 +94,21 @@ export class Waiter implements Party {
   }
 
   onSent(): void {
-    this.#isSent = true;
+    this.#isEntering = this.#state === 'new';
   }
 
   onFailure(error: MemDbError, isFinal: boolean): void {
+    if (this.#isEntering) this.#onEntryEnded(error.outcome === 'unknown');
     this.#patience.onFailure(error, isFinal);
   }
 
   onClientClosed(): void {
     this.#giveUp(closedError());
+  }
+
+  #onEntryEnded(mayHaveEffect: boolean): void {
+    this.#isEntering = false;
+    this.#mayHaveEntered ||= mayHaveEffect;
   }
 
   #enter(plan: Plan): void {
@@ -128,8 +137,9 @@ export class Waiter implements Party {
 
   #giveUp(error: MemDbError): void {
     if (!this.#end()) return;
-    if (this.#isSent) void this.#host.leave(this.#lease.ticket);
-    this.#reject(error);
+    const mayBeInLine = this.#isEntering || this.#mayHaveEntered;
+    if (mayBeInLine) void this.#host.leave(this.#lease.ticket);
+    this.#reject(mayBeInLine && error.outcome !== 'unknown' ? withUnknownOutcome(error) : error);
   }
 
   /** Returns false if it had ended before. */
@@ -141,4 +151,10 @@ export class Waiter implements Party {
     this.#host.remove(this);
     return true;
   }
+}
+
+/** Until its ticket has left the line, others may see a caller that has given up as the holder. */
+function withUnknownOutcome({ code, message, cause, retryable, node, isLasting }: MemDbError): MemDbError {
+  const text = `${message} The caller does not hold the lock, and its place in the queue is being given up.`;
+  return new MemDbError(code, text, { outcome: 'unknown', cause, retryable, node, isLasting });
 }

@@ -18,8 +18,10 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   /** The lease counts from here. It precedes the first request with the ticket's nonce. */
   private double fromMs;
   private boolean isAnswered;
-  /** Whether a ticket of its may be in the line. */
-  private boolean isSent;
+  /** Whether the edit that brings its ticket into the line is in flight. */
+  private boolean isEntering;
+  /** Whether such an edit has taken effect, or has ended with an unknown outcome. */
+  private boolean mayHaveEntered;
   private double startMs;
   /** When it gives up a turn whose renewals get no timely answer. They would keep the others waiting for ever. */
   private double turnEndMs;
@@ -67,7 +69,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     plan.hurryFor(ticket);
     if (queues) plan.reported.add(ticket.holder());
     LockRequests.Verb enter = queues ? LockRequests.Verb.JOIN : LockRequests.Verb.TAKE;
-    if (!isAnswered) plan.send(this, enter, ticket, () -> isAnswered = true);
+    if (!isAnswered) plan.send(this, enter, ticket, this::onEntryAnswered);
     else if (ticket.hasHolderOf(first)) takeTurn(plan);
     else if (queues || seemsDead(first)) plan.watchers.add(this);
     else finish(null);
@@ -75,7 +77,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
 
   @Override
   public void onSent() {
-    isSent = true;
+    isEntering = !isAnswered;
   }
 
   /** A try also ends when the cluster has not answered for the client's time limit. */
@@ -85,7 +87,15 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     if (failedView != line.view) failingSinceMs = isAnswered ? nowMs : fromMs;
     failedView = line.view;
     lastError = error;
+    mayHaveEntered |= isEntering && error.outcome() == Outcome.UNKNOWN;
+    isEntering = false;
     if (isFinal || !queues && nowMs >= failingSinceMs + choices.timeoutMsOr(engine.settings.timeoutMs())) giveUp(error);
+  }
+
+  private void onEntryAnswered() {
+    isAnswered = true;
+    isEntering = false;
+    mayHaveEntered |= queues || ticket.hasHolderOf(line.view.first());
   }
 
   private void drawTicket() {
@@ -126,9 +136,13 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     succeed(convert.apply(lock));
   }
 
+  /** Until its ticket has left the line, others may see a caller that has given up as the holder. */
   private void giveUp(MemDbException error) {
     line.remove(this);
-    if (isSent) line.add(new LockLeaver(line, ticket, () -> {}));
-    fail(error);
+    boolean mayBeInLine = isEntering || mayHaveEntered;
+    if (mayBeInLine) line.add(new LockLeaver(line, ticket, () -> {}));
+    if (!mayBeInLine || error.outcome() == Outcome.UNKNOWN) fail(error);
+    else fail(error.ofOperation(null, Outcome.UNKNOWN,
+        error.getMessage() + " The caller does not hold the lock, and its place in the queue is being given up."));
   }
 }
