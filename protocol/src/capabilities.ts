@@ -8,6 +8,10 @@ const FIRST_FORMATS = {
   markedSpaces: 10,
   /** A key remembers the result of a failed write that is one of several in flight, so that a retry gets that result. Adds have terms too. */
   keepsFailures: 10,
+  /** The register of a counter says which of its parts have expired, and that a deletion has ended its entries. */
+  registerMarks: 10,
+  /** The claim of a period has an expiry. Earlier nodes would evict it. */
+  expiringClaims: 10,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

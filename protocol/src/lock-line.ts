@@ -12,6 +12,8 @@ export const LOCK_LEASE_MS_MIN = 100;
 /** The message of the error `wrong-type` for a write to a key that holds a lock. */
 export const KEY_HOLDS_LOCK =
   'the key holds a lock, which only its holder, its lease or memdb lock --break ends; give locks and data different names';
+/** The key of a job's last claim is its name and this. */
+export const CLAIM_SUFFIX = ':period';
 const HOLDER_BYTES = 21;
 /** So many fit into a frame at the smallest limits of a node. */
 const WAITERS_MAX = 1024;
@@ -89,6 +91,22 @@ export function isLockTicket({ holder, nonce, leaseMs }: Partial<LockTicket>): b
 export function isLineOfKey(tickets: readonly LockTicket[], key: Uint8Array): boolean {
   const own = lockTag(key);
   return tickets.some(({ holder, tag = own }) => tag === own && isTicketId(holder));
+}
+
+/** Whether the key `bytes[start, end)` ends as that of a claim does. Hot path. */
+export function endsLikeClaim(bytes: Uint8Array, start: number, end: number): boolean {
+  let at = CLAIM_SUFFIX.length;
+  if (end - start < at) return false;
+  while (at > 0 && bytes[end - at] === CLAIM_SUFFIX.charCodeAt(CLAIM_SUFFIX.length - at)) at--;
+  return at === 0;
+}
+
+/** The ticket of the claim of a period, if this key holds one. A claim has the form of a lock, but is data. */
+export function claimIn(key: Uint8Array, value: Uint8Array): LockTicket | undefined {
+  const [ticket, waiter] = (endsLikeClaim(key, 0, key.length) && decodeLockLine(value)) || [];
+  const beginsNow =
+    /^\d+$/.test(`${ticket?.value}`) && Math.abs(Number(ticket.value) - Number(ticket.at)) <= ticket.leaseMs;
+  return beginsNow && waiter === undefined ? ticket : undefined;
 }
 
 /** Whether a reply that is no error says that a `delete` has left a lock alone. Hot path. */

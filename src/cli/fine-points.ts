@@ -63,7 +63,7 @@ export const FINE_POINTS: Readonly<Record<string, string>> = {
     lost unnoticed, and only the fencing token protects your resource.
 
     With --once-per, a run counts even if it fails, and the next may begin up to a quarter of the period early. The
-    last run is kept as the lock NAME:period, so --break of that lets the job run again.
+    last run is kept in the key NAME:period, so deleting that lets the job run again.
 
     SIGINT, SIGTERM, SIGHUP and SIGQUIT are passed on to all those processes, and the lock is then kept until the last
     has ended. Those that outlive the command get SIGTERM, and SIGKILL after a lease or 10 s, whichever is longer. A

@@ -1,4 +1,4 @@
-import { byteText, decodeLockLine, encodeCommands, isLineOfKey, Removal, textBytes } from '@memdb/protocol';
+import { byteText, claimIn, decodeLockLine, encodeCommands, isLineOfKey, Removal, textBytes } from '@memdb/protocol';
 import { isConditionMet } from '../model/apply-change.js';
 import { Effect } from '../model/change.js';
 import { beginsLikeLine } from '../model/edit-line.js';
@@ -48,6 +48,8 @@ export function refuseWriteToLock(
   if (onlyReads(operation)) return false;
   if (task === 'change' && !isConditionMet(change, head, true, value)) return false;
   if (!isLineOfKey(decodeLockLine(value.subarray()) ?? [], key.subarray())) return false;
+  // One that was made in cluster format 9 has no expiry.
+  if (claimIn(key.subarray(), value.subarray()) !== undefined) return false;
   const { applications, changedLocks } = context.store;
   const owner = applications.ownerOf(false, key.view, key.start, key.length);
   if (owner !== undefined && owner.application.removal !== Removal.none) return false;

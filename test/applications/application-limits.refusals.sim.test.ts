@@ -68,6 +68,10 @@ staged(
     t.true(refused > 0 && refused < 60, `${refused}`);
     t.true(usedAt(stage, 'n1', 'shop') - before < 2 * 64 * 1024);
     await t.notThrowsAsync(lockBriefly(nameOf('retention')));
+    t.true(await isRefused(db.claimPeriod(nameOf('new job'), 60_000)));
+    // With the longer period its ticket grows.
+    stage.world.jumpWallClock('operator', 600_000);
+    t.true(await db.claimPeriod('retention', 600_000));
     stage.cluster.start(['n3']);
     await stage.pause(10_000);
     for (let at = 0; !(await isRefused(db.set(`again${at}`, VALUE))); at++);

@@ -1,4 +1,5 @@
 import { isDate } from 'node:util/types';
+import { CLAIM_SUFFIX } from '@memdb/protocol';
 import type { Instant } from './options.js';
 import { badArgument } from './request/failures.js';
 import { DIGITS_MAX, decodeParts, encodePart, type KeyPart, SEPARATOR } from './request/part-text.js';
@@ -28,13 +29,14 @@ export function prefixOf(...parts: readonly (KeyPart | Instant)[]): string {
 
 /**
  * Takes a key or a prefix apart. An integer comes as a number, or as a bigint if no number holds it exactly. Throws MemDbError for
- * text that `keyOf` and `prefixOf` do not make.
+ * text that `keyOf` and `prefixOf` do not make. The key of a `claimPeriod` has the parts of its name.
  *
  * @example const [, customer, number] = partsOf(key);
  */
 export function partsOf(key: string): KeyPart[] {
   if (typeof key !== 'string') throw badArgument(`partsOf takes a key as a string, not ${typeof key}.`);
-  const parts = decodeParts(key);
+  const parts =
+    decodeParts(key) ?? (key.endsWith(CLAIM_SUFFIX) ? decodeParts(key.slice(0, -CLAIM_SUFFIX.length)) : undefined);
   if (parts === undefined) throw badArgument(`${JSON.stringify(key)} is no key that keyOf has made.`);
   return parts;
 }

@@ -19,7 +19,7 @@ export async function explainKey(client: Client, nodes: readonly NodeView[], key
     ...facts,
     found,
     ...showValue(bytes),
-    ...markLock(bytes),
+    ...markLock(key, bytes),
     preview: facts.collection && (await previewOf(client, key, facts.collection)),
     expiresAt: found ? (expiresAt?.toISOString() ?? null) : undefined,
     stamp,

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { decodeLockLine } from '@memdb/protocol';
+import { claimIn, decodeLockLine } from '@memdb/protocol';
 import { SHOWN_VALUE_BYTES_MAX } from '../limits.js';
 
 export interface ShownValue {
@@ -38,6 +38,8 @@ export function showValue(
 }
 
 /** Marks the value of a lock, whose key exists only while the lock is held. */
-export function markLock(bytes: Uint8Array | undefined): { readonly isLock?: true } {
-  return bytes !== undefined && decodeLockLine(bytes) !== undefined ? { isLock: true } : {};
+export function markLock(key: Uint8Array, bytes: Uint8Array | undefined): { readonly isLock?: true } {
+  return bytes !== undefined && decodeLockLine(bytes) !== undefined && claimIn(key, bytes) === undefined
+    ? { isLock: true }
+    : {};
 }

@@ -1,4 +1,4 @@
-import { decodeLockLine, isTicketId } from '@memdb/protocol';
+import { claimIn, decodeLockLine, isTicketId } from '@memdb/protocol';
 import type { KeyAddress } from '../key-address.js';
 import type { Selection } from '../selection.js';
 import { CollectionError } from './key-commands.js';
@@ -9,10 +9,11 @@ import { scanSelection } from './scan-database.js';
 
 /**
  * Whether a key of an application is a lock. That belongs to a running program, and is no data: a copy would block the
- * programs of another application, and a removal would let two of them hold it.
+ * programs of another application, and a removal would let two of them hold it. The claim of a period is data.
  */
 export function isHeldLock(found: ReadKey | CollectionError): boolean {
   if (found instanceof CollectionError || found?.kind !== 'key' || found.database !== undefined) return false;
+  if (claimIn(found.key, found.value) !== undefined) return false;
   const { buffer, byteOffset, length } = found.value;
   // The search is much quicker than parsing each value.
   return (

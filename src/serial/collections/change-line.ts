@@ -1,5 +1,6 @@
-import { databaseAt, SerialContent } from '@memdb/protocol';
+import { capabilitiesOf, claimIn, databaseAt, endsLikeClaim, SerialContent } from '@memdb/protocol';
 import { editLine, editLoneTicket } from '../../model/edit-line.js';
+import { expiryAfter } from '../../model/record.js';
 import type { Span } from '../../model/span.js';
 import type { ProposalDraft } from '../draft.js';
 import type { SerialOperation } from '../operation.js';
@@ -14,8 +15,13 @@ const LOCK_WRITER = { isDraining: true } as const;
 
 type Limits = Pick<ProposalCommandRunner, 'growth' | 'pages' | 'isTurnOver'>;
 
+interface Times {
+  readonly turn: { readonly beginMs: number };
+  readonly sets: { readonly format: number };
+}
+
 /** Applies a `change` that edits a lock to the draft, and sets the kind of its result. Hot path. */
-export function changeLine(draft: ProposalDraft, operation: SerialOperation, limits: Limits): Progress {
+export function changeLine(draft: ProposalDraft, operation: SerialOperation, limits: Limits, times: Times): Progress {
   const { result, change } = operation;
   if (draft.head.isCollection) {
     result.kind = 'wrong-type';
@@ -28,7 +34,10 @@ export function changeLine(draft: ProposalDraft, operation: SerialOperation, lim
     limits.pages.work.spent += FUEL_PER_BYTE * ((value?.length ?? 0) + change.value.length);
     line = editLine(value, change.value);
   }
-  result.kind = typeof line === 'string' ? line : (refusalOf(line, value, operation, limits) ?? store(draft, line));
+  result.kind =
+    typeof line === 'string'
+      ? line
+      : (refusalOf(line, value, operation, limits) ?? store(draft, line, expiryOf(operation.key, line, times)));
   return 'done';
 }
 
@@ -48,10 +57,18 @@ function refusalOf(
   return growth.refusalOf(bytes, before === undefined, LOCK_WRITER, database, undefined);
 }
 
-function store(draft: ProposalDraft, line: Span): 'applied' {
+/** A lock has none, since no clock may end it. A claim expires after its lease, so that no node need time it. */
+function expiryOf(key: Span, line: Span, { turn, sets }: Times): number {
+  if (!endsLikeClaim(key.bytes, key.start, key.start + key.length) || !capabilitiesOf(sets.format).expiringClaims)
+    return 0;
+  const leaseMs = claimIn(key.subarray(), line.subarray())?.leaseMs ?? 0;
+  return leaseMs > 0 ? expiryAfter(turn.beginMs, leaseMs) : 0;
+}
+
+function store(draft: ProposalDraft, line: Span, expiresAtMs: number): 'applied' {
   const { head } = draft;
   head.content = line.length === 0 ? SerialContent.tombstone : SerialContent.value;
-  head.expiresAtMs = 0;
+  head.expiresAtMs = expiresAtMs;
   if (line.length !== 0) head.hasRoot = false;
   draft.value.pointToSame(line);
   draft.onReplaced('change');

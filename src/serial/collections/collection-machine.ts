@@ -67,7 +67,7 @@ export class CollectionMachine implements StateMachine {
 
   apply(operation: SerialOperation, attempt: Attempt): Progress {
     const { commands } = this.#options;
-    if (operation.task === 'change') return changeLine(this.draft, operation, commands);
+    if (operation.task === 'change') return changeLine(this.draft, operation, commands, this.#options);
     if (operation.task === 'maintain') return commands.maintain(this.draft, operation);
     if (operation.task === 'forget') return forget(this.draft, operation);
     const progress = commands.apply(this.draft, operation, attempt);

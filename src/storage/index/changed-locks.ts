@@ -1,4 +1,4 @@
-import { NameMap, serialValueOffset } from '@memdb/protocol';
+import { endsLikeClaim, NameMap, serialValueOffset } from '@memdb/protocol';
 import { beginsLikeLine } from '../../model/edit-line.js';
 import { latin1Of } from '../../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordEnd, recordKeyLength } from '../../model/record.js';
@@ -48,8 +48,23 @@ export class ChangedLocks {
   }
 }
 
-export function looksLikeLock(kind: number, view: DataView, offset: number): boolean {
-  if (expiryOfString(kind, view, offset) !== 0) return false;
+function looksLikeLock(kind: number, view: DataView, offset: number): boolean {
+  return expiryOfString(kind, view, offset) === 0 && holdsLine(kind, view, offset);
+}
+
+export function looksLikeLockOrClaim(
+  kind: number,
+  { bytes, view }: Pick<Segment, 'bytes' | 'view'>,
+  offset: number,
+): boolean {
+  const expiresAtMs = expiryOfString(kind, view, offset);
+  const keyAt = offset + RECORD_HEADER_BYTES;
+  const mayBeClaim = expiresAtMs > 0 && endsLikeClaim(bytes, keyAt, keyAt + recordKeyLength(view, offset));
+  return (expiresAtMs === 0 || mayBeClaim) && holdsLine(kind, view, offset);
+}
+
+/** The record must hold a string. */
+function holdsLine(kind: number, view: DataView, offset: number): boolean {
   let start = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
   if (kind === RecordKind.serial) start += serialValueOffset(view, serialStateOffset(view, offset));
   const end = Math.min(recordEnd(view, offset), view.byteLength);

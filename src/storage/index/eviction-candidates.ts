@@ -3,7 +3,7 @@ import { RecordKind } from '../../model/record.js';
 import { hasPlainValue, holdsSpace, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
-import { looksLikeLock } from './changed-locks.js';
+import { looksLikeLockOrClaim } from './changed-locks.js';
 import { databaseOfRecord, holdsHiddenKey } from './key-census.js';
 import type { KeyDirectory } from './key-directory.js';
 
@@ -86,7 +86,7 @@ export class EvictionCandidates {
           : kind === RecordKind.value;
       if (
         !isOfKind ||
-        looksLikeLock(kind, view, offset) ||
+        looksLikeLockOrClaim(kind, segment, offset) ||
         applications.ownerOfRecord(view, offset)?.isSpared === true
       ) {
         index.markNotEvictable(partition);

@@ -50,8 +50,8 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     why: 'A period ends for every program whose clock is ahead of the one that has claimed it.',
     workload: 'locks',
     file: `${LOCKS}/period.js`,
-    find: 'nowMs < dueMs - EARLY_SHARE * periodMs',
-    replace: 'nowMs < dueMs - periodMs',
+    find: 'periods < 1 || nowMs < lastAtMs + earlyMs',
+    replace: 'nowMs < lastBeginMs',
   },
   {
     name: 'absence-not-confirmed',

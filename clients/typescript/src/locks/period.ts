@@ -1,5 +1,5 @@
 import { Buffer } from 'node:buffer';
-import { lockTag } from '@memdb/protocol';
+import { CLAIM_SUFFIX, lockTag } from '@memdb/protocol';
 import { checkedKeyBytes } from '../calls/arguments.js';
 import type { Calls } from '../calls/calls.js';
 import { millisecondsInRange } from '../calls/settings.js';
@@ -11,7 +11,9 @@ import { type Edit, noLockError, randomId, type Ticket } from './tickets.js';
 const [PERIOD_MS_MIN, PERIOD_MS_MAX] = [1000, 366 * 86_400_000];
 /** The share of a period by which a claim may come early. */
 const EARLY_SHARE: number = 1 / 4;
-const KEY_SUFFIX = Buffer.from(':period');
+/** Two claims in a row this near to a border between periods move the periods by as much, so that no schedule stays there. */
+const BORDER_SHARE: number = 1 / 8;
+const KEY_SUFFIX = Buffer.from(CLAIM_SUFFIX);
 
 /** Claims the present period of a job (docs/design/transactions-and-locks.md#periods). Returns false if it was claimed before. */
 export async function claimPeriod(
@@ -35,7 +37,19 @@ export async function claimPeriod(
   const last = await claim(nowMs);
   if (last.holder === holder) return true;
   if (!/^\d+$/.test(`${last.value}`)) throw noLockError(key);
-  const dueMs = Number(last.value) + periodMs;
-  if (nowMs < dueMs - EARLY_SHARE * periodMs) return false;
-  return (await claim(Math.max(nowMs, dueMs), { verb: 'evict', ticket: last })).holder === holder;
+  const beginMs = nextBeginMs(Number(last.value), last.at ?? 0, nowMs, periodMs);
+  return beginMs !== undefined && (await claim(beginMs, { verb: 'evict', ticket: last })).holder === holder;
+}
+
+/** When the period of a claim at `nowMs` begins; undefined if the last claim forbids it. */
+function nextBeginMs(lastBeginMs: number, lastAtMs: number, nowMs: number, periodMs: number): number | undefined {
+  const earlyMs = EARLY_SHARE * periodMs;
+  const periods = Math.floor((nowMs + earlyMs - lastBeginMs) / periodMs);
+  // Two machines that start together may be on both sides of a border.
+  if (periods < 1 || nowMs < lastAtMs + earlyMs) return undefined;
+  const beginMs = lastBeginMs + periods * periodMs;
+  const borderMs = BORDER_SHARE * periodMs;
+  const isVeryLate = (lateMs: number): boolean => lateMs > periodMs - earlyMs - borderMs;
+  const wasAtBorder = isVeryLate(lastAtMs - lastBeginMs) || lastAtMs - lastBeginMs < borderMs - earlyMs;
+  return wasAtBorder && isVeryLate(nowMs - beginMs) ? beginMs + Math.floor(borderMs) : beginMs;
 }

@@ -10,6 +10,8 @@ final class PeriodClaim extends Call<Boolean> {
   static final byte[] KEY_SUFFIX = Arguments.bytes(":period");
   /** The share of a period by which a claim may come early. */
   private static final double EARLY_SHARE = 0.25;
+  /** Two claims in a row this near to a border between periods move the periods by as much, so that no schedule stays there. */
+  private static final double BORDER_SHARE = 0.125;
 
   private final byte[] key;
   private final long periodMs;
@@ -38,16 +40,25 @@ final class PeriodClaim extends Call<Boolean> {
   private void onLastClaim(LockTicket last) {
     if (ticket.hasHolderOf(last)) succeed(true);
     else if (last.value() == null || !last.value().matches("\\d{1,18}")) fail(LockRequests.noLock(key));
-    else claimAfter(last, Long.parseLong(last.value()) + periodMs);
+    else claimAfter(last, Long.parseLong(last.value()));
   }
 
-  private void claimAfter(LockTicket last, long dueMs) {
-    if (ticket.atMs() < dueMs - EARLY_SHARE * periodMs) {
+  private void claimAfter(LockTicket last, long lastBeginMs) {
+    double earlyMs = EARLY_SHARE * periodMs;
+    long periods = (long) Math.floor((ticket.atMs() + earlyMs - lastBeginMs) / periodMs);
+    // Two machines that start together may be on both sides of a border.
+    if (periods < 1 || ticket.atMs() < last.atMs() + earlyMs) {
       succeed(false);
       return;
     }
+    long beginMs = lastBeginMs + periods * periodMs;
+    double borderMs = BORDER_SHARE * periodMs;
+    double veryLateMs = periodMs - earlyMs - borderMs;
+    long lastLateMs = last.atMs() - lastBeginMs;
+    boolean wasAtBorder = lastLateMs > veryLateMs || lastLateMs < borderMs - earlyMs;
+    if (wasAtBorder && ticket.atMs() - beginMs > veryLateMs) beginMs += (long) borderMs;
     List<LockRequests.Edit> eviction = List.of(new LockRequests.Edit(LockRequests.Verb.EVICT, last.withValue(null)));
-    claim(Math.max(ticket.atMs(), dueMs), eviction, first -> succeed(ticket.hasHolderOf(first)));
+    claim(beginMs, eviction, first -> succeed(ticket.hasHolderOf(first)));
   }
 
   private void claim(long beginMs, List<LockRequests.Edit> before, Consumer<LockTicket> onFirst) {

@@ -481,7 +481,8 @@ class ClusterTest {
     List<CompletableFuture<FencedLock>> line = new ArrayList<>();
     for (int at = 0; at < 5; at++) line.add(db.async().lock("fair"));
     assertEquals(Optional.empty(), db.tryLock("fair"));
-    refusal(ErrorCode.TIMEOUT, () -> db.lock("fair", Option.timeout(Duration.ofMillis(20))));
+    Checks.is(ErrorCode.TIMEOUT, Outcome.UNKNOWN,
+        assertThrows(MemDbException.class, () -> db.lock("fair", Option.timeout(Duration.ofMillis(20)))));
     assertTrue(line.remove(2).cancel(true));
     for (CompletableFuture<FencedLock> next : line) {
       assertFalse(next.isDone());
@@ -503,7 +504,8 @@ class ClusterTest {
     }
     assertTrue(db.claimPeriod("job", Duration.ofDays(1)));
     assertFalse(db.claimPeriod("job", Duration.ofDays(1)));
-    refusal(ErrorCode.WRONG_TYPE, () -> db.delete("job:period"));
+    db.delete("job:period");
+    assertTrue(db.claimPeriod("job", Duration.ofDays(1)));
     Checks.until("a shorter period has passed", () -> db.claimPeriod("job", Duration.ofSeconds(1)));
     db.set("no lock", "{");
     refusal(ErrorCode.WRONG_TYPE, () -> db.lock("no lock"));

@@ -96,6 +96,28 @@ class LockTest extends WithFakeNodes {
   }
 
   @Test
+  void aWaitThatEndsWhileItsTicketMayBeInTheLineHasAnUnknownOutcome() {
+    connect(1);
+    CompletableFuture<FencedLock> waiting = async.lock("k", Option.timeout(Duration.ofMillis(50)));
+    edit("join");
+    pass(50);
+    Checks.until("the wait ends", waiting::isDone);
+    assertEquals(Outcome.UNKNOWN, ((MemDbException) waiting.handle((lock, error) -> error).join()).outcome());
+  }
+
+  @Test
+  void aLateClaimBelongsToThePeriodInWhichItFalls() {
+    connect(1);
+    long hourMs = 3_600_000;
+    CompletableFuture<Boolean> claiming = async.claimPeriod("job", Duration.ofDays(1));
+    FakeNode.Asked take = edit("take");
+    long lastMs = Long.parseLong(ticketOf(take).replaceFirst(".*\"value\":\"(\\d+)\".*", "$1")) - 31 * hourMs;
+    answer(take, "{\"holder\":\"other\",\"nonce\":\"n\",\"leaseMs\":1,\"at\":" + lastMs + ",\"value\":\"" + lastMs + "\"}");
+    assertTrue(ticketOf(edit("take")).contains("\"value\":\"" + (lastMs + 24 * hourMs) + "\""));
+    assertFalse(claiming.isDone());
+  }
+
+  @Test
   void joinsOfManyLocksTakeTurnsWhileAReleasePassesThem() {
     connect(1);
     FencedLock held = take();
