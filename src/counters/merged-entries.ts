@@ -60,13 +60,14 @@ export class MergedCounterEntries {
     holders.length = this.list.count;
   }
 
-  /** Replaces each entry by its removal, which no replica holds yet. */
-  removeAll(): void {
+  /** Replaces each entry up to this Lamport counter by its removal, which no replica holds yet. */
+  removeAll(upTo: number = Number.POSITIVE_INFINITY): void {
     const removals = SCRATCH_ENTRIES;
     removals.clear();
     for (let index = 0; index < this.list.count; index++) {
+      if (this.list.counter(index) > upTo) continue;
       removals.pushFrom(this.list, index);
-      removals.mark(index, true, this.list.expiresAtMs(index));
+      removals.mark(removals.count - 1, true, this.list.expiresAtMs(index));
     }
     this.add(removals, 0);
     this.dropEnded(0);
@@ -75,6 +76,14 @@ export class MergedCounterEntries {
   /** Bit mask of the replicas that hold the newest state of every merged entry, and so need no read repair. */
   get holders(): number {
     return this.#upToDateReplicasByEntry.reduce((all, holders) => all & holders, -1);
+  }
+
+  /** Whether one of these replicas lacks a removal. */
+  hasRemovalMissingFrom(replicas: number): boolean {
+    const holders = this.#upToDateReplicasByEntry;
+    for (let index = 0; index < holders.length; index++)
+      if ((replicas & ~holders[index]) !== 0 && this.list.isRemoval(index)) return true;
+    return false;
   }
 
   /**

@@ -5,6 +5,7 @@ import {
   COUNTER_VALUE_BYTES,
   Consistency,
   CounterEntryList,
+  capabilitiesOf,
   compareBallots,
   counterListBytes,
   ErrorCode,
@@ -20,6 +21,7 @@ import {
 import type { Health } from '../cluster/health/health.js';
 import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { BEGIN_DELETION } from '../model/counter-register.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -33,6 +35,7 @@ import type { Store } from '../storage/store.js';
 import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
 import { MergedCounterEntries } from './merged-entries.js';
 import { encodeCounterRead } from './read-reply.js';
+import { RoundReply } from './round-reply.js';
 import { storeEntries } from './store-entries.js';
 import { CounterSum, partsOfEntries } from './sum.js';
 
@@ -40,6 +43,8 @@ import { CounterSum, partsOfEntries } from './sum.js';
 const COUNTER_READS_MAX = 16_384;
 /** A power of two. */
 const IN_FLIGHT_BUCKETS = 1024;
+/** If a stalled deletion cannot be finished in this time, the next round of its counter tries again. */
+const FINISH_TIMEOUT_MS = 2000;
 
 export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly self: number;
@@ -51,7 +56,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
   /**
-   * Called to finish the read or deletion of a counter through its register. The callee clears that, or reads it and adds `entries`.
+   * Called to finish the read or deletion of a counter through its register. See `SerialRouter.submitToRegister`.
    */
   readonly onRegister: (
     replyTo: ReplyContext,
@@ -59,6 +64,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
     hash: number,
     entries: CounterParts,
     consistency: number,
+    amount: bigint,
   ) => void;
 }
 
@@ -86,12 +92,18 @@ class CounterRead extends QuorumRead {
    */
   readonly first: CounterEntryList = new CounterEntryList();
   firstCounter: number = Number.POSITIVE_INFINITY;
+  /** This node's Lamport counter before any replica was asked. */
+  startCounter = 0;
   following: CounterRead | undefined;
   preceding: CounterRead | undefined;
   bucket = -1;
 
   /** Whether a deletion has sent or stored removals, in this attempt or an earlier one. */
   hasRemoved = false;
+  /** The Lamport counter with which the register has begun this deletion; 0 until then. */
+  deletion = 0n;
+  /** A deletion spares the entries above this Lamport counter. */
+  removesUpTo: number = Number.POSITIVE_INFINITY;
 
   get isDeletion(): boolean {
     return this.opcode === Opcode.counterDelete;
@@ -132,7 +144,8 @@ class CounterRead extends QuorumRead {
 /**
  * Coordinates counter reads: merges the per-node entries from a quorum of replicas, with read repair unless a quorum
  * holds all of them (docs/design/counters.md). The same answers give the counter's register if a quorum has voted for
- * one ballot, and otherwise a serial read follows. A deletion is a read that repairs the replicas with a removal of each entry that it has found.
+ * one ballot, and otherwise a serial read follows. A deletion that finds entries begins in the register, and is then a read that repairs
+ * the replicas with a removal of each entry.
  * A survey asks the same replicas as a deletion, and repairs none.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
@@ -184,14 +197,16 @@ export class CounterReads extends QuorumReads<CounterRead> {
     return this.#encodeRead(read, this.#scratchEntries, wallMs);
   }
 
-  /** Keeps what the register counts that `collectEntries` has just found. Hot path. */
-  #keepRegister(read: CounterRead): void {
-    const { store, turn } = this.#options;
+  /** Keeps what the register counts that `collectEntries` has just found. Returns false if only a serial read can sum it. Hot path. */
+  #keepRegister(read: CounterRead): boolean {
+    const { store, turn, sets } = this.#options;
     const { entries } = store;
+    const { nowMs, deletion, hasUnmarkedExpiry } = entries.marksAt(turn.wallMs);
     read.registerSum.clear();
     read.registerParts = undefined;
-    if (read.opcode === Opcode.counterGet) entries.addRegisterTo(read.registerSum, turn.wallMs);
-    else read.registerParts = addLiveParts(new Map(), entries.register?.parts ?? new Map(), turn.wallMs);
+    if (read.opcode === Opcode.counterGet) entries.addRegisterTo(read.registerSum, nowMs);
+    else read.registerParts = addLiveParts(new Map(), entries.register?.parts ?? new Map(), nowMs);
+    return deletion === 0 && !(hasUnmarkedExpiry && capabilitiesOf(sets.format).registerMarks);
   }
 
   /** The result is valid until the next call. Hot path: a `counterGet` allocates nothing. */
@@ -207,27 +222,44 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   /** Reads or deletes a counter at consistency `quorum` or `all`. */
-  read({ target, opcode, correlation, consistency, deadlineMs, isPatient, keyValue }: Request): void {
-    const { replies, sets } = this.#options;
-    if (this.pending >= COUNTER_READS_MAX) {
-      replies.error(target, opcode, correlation, TOO_MANY_READS);
-      return;
-    }
+  read(request: Request): void {
+    const { target, opcode, correlation, consistency, keyValue } = request;
+    if (this.pending >= COUNTER_READS_MAX) this.#options.replies.error(target, opcode, correlation, TOO_MANY_READS);
+    else this.start(this.#open(request, keyValue.copyKey(), keyValue.hash, consistency));
+  }
+
+  /** Removes the entries of a deletion that has begun in the register, and ends it. */
+  finishDeletion(name: Uint8Array, hash: number, deletion: number): void {
+    if (this.pending >= COUNTER_READS_MAX || this.isInFlight(this, hash, false)) return;
+    const deadlineMs = this.#options.turn.nowMs + FINISH_TIMEOUT_MS;
+    const target = new RoundReply(this);
+    const replyTo = { target, opcode: Opcode.counterDelete, correlation: 0, deadlineMs, isPatient: false };
+    const read = this.#open(replyTo, name, hash, Consistency.quorum);
+    read.deletion = BigInt(deletion);
+    read.removesUpTo = deletion;
+    this.start(read);
+  }
+
+  #open(replyTo: ReplyContext, name: Uint8Array, hash: number, consistency: number): CounterRead {
+    const { target, opcode, correlation, deadlineMs, isPatient } = replyTo;
+    const { sets } = this.#options;
     const read = this.#readObjectPool.pop() ?? new CounterRead();
     read.target = target;
     read.hasRemoved = false;
+    read.deletion = 0n;
+    read.removesUpTo = Number.POSITIVE_INFINITY;
     read.opcode = opcode;
     read.correlation = correlation;
     // `serial` is the same as `quorum` here: both read the register serially, and entries have no order.
     read.consistency = consistency === Consistency.serial ? Consistency.quorum : consistency;
     read.deadlineMs = deadlineMs;
     read.isPatient = isPatient;
-    read.hash = keyValue.hash;
-    read.partition = partitionOfHash(keyValue.hash, sets.partitions);
-    read.name = keyValue.copyKey();
+    read.hash = hash;
+    read.partition = partitionOfHash(hash, sets.partitions);
+    read.name = name;
     read.firstCounter = Number.POSITIVE_INFINITY;
     this.#inFlight.add(read, saltedHash(target.session, read.hash));
-    this.start(read);
+    return read;
   }
 
   /** Whether `session` has a deletion of a counter with this hash here or, with `orRead`, a read. A survey does not count. Hot path. */
@@ -236,6 +268,11 @@ export class CounterReads extends QuorumReads<CounterRead> {
       if (read.hash === hash && read.target?.session === session && (read.isDeletion || (orRead && !read.isSurvey)))
         return true;
     return false;
+  }
+
+  protected override start(read: CounterRead): void {
+    read.startCounter = this.#options.lamport.current;
+    super.start(read);
   }
 
   protected override query(read: CounterRead, link: PeerLink): void {
@@ -251,10 +288,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
     read.own.clear();
     entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
-    if (entries.hasRegister && !read.isRepairing && !read.queriesAllReplicas) {
-      read.vote = entries.vote ?? NO_BALLOT;
-      this.#keepRegister(read);
-    }
+    if (entries.hasRegister && !read.isRepairing && !read.queriesAllReplicas)
+      read.vote = (this.#keepRegister(read) ? entries.vote : undefined) ?? NO_BALLOT;
     if (read.firstCounter === Number.POSITIVE_INFINITY) {
       read.firstCounter = this.#options.lamport.current;
       read.first.clear();
@@ -318,16 +353,38 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override onEnoughAnswers(read: CounterRead): void {
-    if (read.isSurvey) {
+    if (read.isSurvey || this.#mustBegin(read)) {
       read.holders = read.answered;
       return;
     }
-    if (read.isDeletion) read.merged.removeAll();
+    if (read.isDeletion) read.merged.removeAll(read.removesUpTo);
     else read.merged.dropEnded(this.#options.turn.wallMs);
+    // That removal may be of a deletion which the register has begun after the other replicas answered.
+    if (read.merged.hasRemovalMissingFrom(read.answered)) read.voters = 0;
     read.hasRemoved ||= read.isDeletion && read.merged.list.count !== 0;
     // From here on the deletion waits for lost replicas, also for those that it has given up before.
     if (read.hasRemoved) read.failed = 0;
     read.holders = read.answered & read.merged.holders;
+  }
+
+  #mustBegin({ isDeletion, deletion, hasRemoved, merged }: CounterRead): boolean {
+    if (!isDeletion || deletion !== 0n || hasRemoved || merged.list.count === 0) return false;
+    return capabilitiesOf(this.#options.sets.format).registerMarks;
+  }
+
+  /** Has one round clear the register and hide the entries. The deletion keeps its place among the calls of its connection meanwhile. */
+  #beginDeletion(read: CounterRead): void {
+    const { name, hash, opcode, deadlineMs, isPatient, consistency } = read;
+    const target = new RoundReply({}, (result) => {
+      if (typeof result !== 'bigint') return this.fail(read, result);
+      read.deletion = result;
+      read.hasRemoved = true;
+      this.start(read);
+    });
+    this.forget(read);
+    read.awaitedLsn = 0;
+    const replyTo = { target, opcode, correlation: 0, deadlineMs, isPatient };
+    this.#options.onRegister(replyTo, name, hash, new Map(), consistency, BEGIN_DELETION);
   }
 
   /** A deletion or survey asks a busy replica again, since that may hold adds that no other has. */
@@ -384,6 +441,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
       read;
     const { replies, onRegister } = this.#options;
     const { list } = read.merged;
+    if (this.#mustBegin(read)) {
+      this.#beginDeletion(read);
+      return;
+    }
     // A proposer counts the entries that it holds, and may have missed their removals. One replica's register may be undecided.
     const needsRegister = isDeletion ? hasRegister || read.hasRemoved : hasRegister && !read.isQuorum(read.voters);
     this.release(read);
@@ -398,6 +459,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
         hash,
         partsOfEntries(list, 0),
         consistency,
+        isDeletion ? read.deletion : BigInt(read.startCounter),
       );
     else {
       const body = isDeletion ? NO_BYTES : this.#encodeRead(read, list, 0);

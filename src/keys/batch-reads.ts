@@ -10,6 +10,7 @@ import {
 } from '@memdb/protocol';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { hasJustExpired } from '../model/fresh-expiry.js';
 import { Span } from '../model/span.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyTarget, saltedHash } from '../requests/replies.js';
@@ -283,12 +284,13 @@ export class BatchReads extends QuorumReads<Comparison> {
     this.#keys -= count;
   }
 
-  /** Whether `store.found` is what was compared. A serial value expires only through a round. */
+  /** Whether `store.found` is what was compared. A serial value expires only through a round, and a plain one at first through a repair. */
   #isUnchanged(has: boolean, lsn: number): boolean {
     const { store, turn } = this.#options;
     const { found } = store;
     if (!has || found.lsn !== lsn) return !has && lsn === 0;
-    return !found.serial || found.expiresAtMs === 0 || found.expiresAtMs > turn.wallMs;
+    if (found.expiresAtMs === 0 || found.expiresAtMs > turn.wallMs) return true;
+    return !found.serial && !hasJustExpired(found.expiresAtMs, turn.wallMs);
   }
 }
 

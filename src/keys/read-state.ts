@@ -11,6 +11,7 @@ import {
 } from '@memdb/protocol';
 import { type Quorum, quorumForReplyCount } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
+import { hasJustExpired } from '../model/fresh-expiry.js';
 import { RecordKind } from '../model/record.js';
 import { compareVersions } from '../model/version-order.js';
 import { QuorumRead } from '../replicas/quorum-reads.js';
@@ -316,6 +317,23 @@ export class KeyRead extends QuorumRead {
       !this.#isNewestVersionPurged &&
       (this.expiresAtMs === 0 || this.expiresAtMs > wallMs)
     );
+  }
+
+  /** Whether the newest version is a value that another node may not take for expired yet. Hot path. */
+  hasJustExpired(wallMs: number): boolean {
+    return hasJustExpired(this.expiresAtMs, wallMs) && this.kind === VersionKind.value && !this.#isNewestVersionPurged;
+  }
+
+  /** Replaces the newest version by a tombstone with its stamp, which no replica holds yet. */
+  replaceByTombstone(): void {
+    this.answers = this.answers?.map((answer) =>
+      answer.counter === this.counter && answer.stampNode === this.node
+        ? { ...answer, kind: VersionKind.tombstone }
+        : answer,
+    );
+    this.kind = VersionKind.tombstone;
+    this.expiresAtMs = this.value.length = this.holders = 0;
+    if (this.localValue === 'left-out') this.localValue = 'unwanted';
   }
 
   /** Whether a version with this stamp and `RecordKind` is the newest one seen. */

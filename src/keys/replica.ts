@@ -21,6 +21,7 @@ import {
 } from '@memdb/protocol';
 import { HELD_NOTHING, HELD_SERIAL, VERSION_UNCONFIRMED } from '@memdb/protocol/internal';
 import { recordHash } from '../model/counter-entry.js';
+import { CLOCKS_APART_MS_MAX } from '../model/fresh-expiry.js';
 import { KeyValue } from '../model/key-value.js';
 import {
   EXPIRY_BYTES,
@@ -39,6 +40,7 @@ import {
 } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
+import type { Turn } from '../ports/turn.js';
 import { NO_DEADLINE } from '../requests/deadlines.js';
 import type { HeldReplies } from '../requests/held-replies.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
@@ -74,6 +76,7 @@ export class Replica {
   /** Called after a repair has stored a version. `node` is the node that originally wrote that version. */
   onStored: (node: number) => void = () => {};
   ownVersions: OwnVersions = NO_OWN_VERSIONS;
+  turn: Pick<Turn, 'wallMs'> = { wallMs: 0 };
 
   constructor(store: Store, replies: Replies, held: HeldReplies, hashSeed: number) {
     this.#hashSeed = hashSeed;
@@ -306,10 +309,15 @@ export class Replica {
       if (order > 0 && !isPurgedDeletion && store.heldStamps.historyOf(counter, node) !== 'held') return 'superseded';
       return isDurable ? 'durable' : 'stored';
     }
-    if (!this.#hasRoomFor(RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength)) return 'full';
+    const endsHeldValue = has && found.counter === counter && found.node === node;
+    if (!this.#hasRoomFor(RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength)) {
+      // On a full disk an expired value stands for its tombstone, so that reads go on.
+      const mayHaveExpired = found.expiresAtMs !== 0 && found.expiresAtMs <= this.turn.wallMs + CLOCKS_APART_MS_MAX;
+      return endsHeldValue && mayHaveExpired && found.durable && !this.wasBusy ? 'durable' : 'full';
+    }
     store.append(kind, counter, node, hash, bytes, keyStart, keyLength, bytes, valueStart, valueLength, expiresAtMs);
     store.heldStamps.note(counter, node);
-    this.onStored(node);
+    if (!endsHeldValue) this.onStored(node);
     return 'stored';
   }
 

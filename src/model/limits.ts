@@ -193,3 +193,6 @@ export const LONG_VALUE_BYTES: number = 16 * 1024;
 
 /** How long a connection between nodes stays open after its access key was removed, so that they can prove another. */
 export const PEER_KEY_REVOCATION_GRACE_MS = 3000;
+
+/** A read that full disks hold up is refused this long before its deadline, so that its caller learns the cause. */
+export const FULL_DISK_NOTICE_MS = 200;

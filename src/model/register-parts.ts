@@ -9,11 +9,12 @@ import {
   viewOf,
   writeCounter,
 } from '@memdb/protocol';
-import { DELETED_AT_MS, REGISTER_TIMES_MAX } from './counter-register.js';
+import { MARK_MAX, Mark, REGISTER_TIMES_MAX } from './counter-register.js';
+import { CLOCKS_APART_MS_MAX, hasJustExpired } from './fresh-expiry.js';
 import type { Span } from './span.js';
 
-/** Beside the parts that count, a register may keep its last deletion and its last fixed window. */
-const PARTS_BYTES_MAX: number = (REGISTER_TIMES_MAX + 2) * COUNTER_PART_BYTES;
+/** Beside the parts that count, a register may keep its marks and its last fixed window. */
+const PARTS_BYTES_MAX: number = (REGISTER_TIMES_MAX + MARK_MAX + 1) * COUNTER_PART_BYTES;
 const SUM_OFFSET = 8;
 
 /**
@@ -57,7 +58,7 @@ export class RegisterParts {
 
   /** When the register's state expires; 0 for never. */
   get expiresAtMs(): number {
-    return this.#lasting === undefined ? Math.max(DELETED_AT_MS, this.lastUpTo(Number.POSITIVE_INFINITY)) : 0;
+    return this.#lasting === undefined ? Math.max(1, this.lastUpTo(Number.POSITIVE_INFINITY)) : 0;
   }
 
   /** The latest expiry that is not after `ms`, or 0. */
@@ -121,22 +122,55 @@ export class RegisterParts {
     return times <= REGISTER_TIMES_MAX;
   }
 
-  /** Drops the parts that have expired at `wallMs`, except the last deletion and that of `keptMs`. */
+  /** Drops the parts that have expired at `wallMs`, except the marks and that of `keptMs`. */
   dropExpired(wallMs: number, keptMs = 0): void {
     let end = 0;
     for (let at = 0; at < this.#end; at += COUNTER_PART_BYTES) {
       const expiresAtMs = readCounter(this.#view, at);
-      if (expiresAtMs <= wallMs && expiresAtMs !== keptMs && expiresAtMs !== DELETED_AT_MS) continue;
+      if (expiresAtMs <= wallMs && expiresAtMs !== keptMs && expiresAtMs > MARK_MAX) continue;
       if (end !== at) copyBytes(this.#bytes, this.#view, end, this.#bytes, this.#view, at, COUNTER_PART_BYTES);
       end += COUNTER_PART_BYTES;
     }
     this.#end = end;
   }
 
-  /** Drops all parts but the last deletion. */
+  /** Drops all parts but the marks. */
   clear(): void {
-    this.#lasting = undefined;
+    // A register that hides entries must not expire.
+    this.#lasting = this.mark(Mark.deletingSince) === 0 ? undefined : 0n;
     this.dropExpired(Number.POSITIVE_INFINITY);
+  }
+
+  /** The number in a `Mark`; 0 without that mark. */
+  mark(mark: number): number {
+    const at = this.#find(mark);
+    return at === -1 ? 0 : readCounter(this.#view, at + SUM_OFFSET);
+  }
+
+  delete(expiresAtMs: number): void {
+    if (expiresAtMs === 0) this.#lasting = undefined;
+    const at = this.#find(expiresAtMs);
+    if (at === -1) return;
+    this.#bytes.copyWithin(at, at + COUNTER_PART_BYTES, this.#end);
+    this.#end -= COUNTER_PART_BYTES;
+  }
+
+  /** The time by which the parts are judged. */
+  timeAt(wallMs: number): number {
+    return Math.max(wallMs, this.mark(Mark.expiredUpTo));
+  }
+
+  /** The expiry of the last part that has just expired, unless that is marked; otherwise 0. */
+  unmarkedExpiryAt(wallMs: number): number {
+    const lastMs = this.lastUpTo(wallMs);
+    return hasJustExpired(lastMs, wallMs) && lastMs > this.mark(Mark.expiredUpTo) ? lastMs : 0;
+  }
+
+  /** Marks what has just expired, and drops a mark that every clock has passed. */
+  markExpiry(wallMs: number): void {
+    const expiredMs = this.unmarkedExpiryAt(wallMs);
+    if (expiredMs !== 0) this.set(Mark.expiredUpTo, BigInt(expiredMs));
+    else if (this.mark(Mark.expiredUpTo) <= wallMs - CLOCKS_APART_MS_MAX) this.delete(Mark.expiredUpTo);
   }
 
   /** Allocates, so it is not for the hot path. */

@@ -4,9 +4,10 @@ import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { Health } from '../cluster/health/health.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import { FULL_DISK_NOTICE_MS } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import { type RequestDeadlines, timeoutOnWire } from '../requests/deadlines.js';
-import { READ_TIMEOUT, READ_UNAVAILABLE } from '../requests/read-errors.js';
+import { READ_AWAITED_DISK, READ_NEEDS_DISK, READ_TIMEOUT, READ_UNAVAILABLE } from '../requests/read-errors.js';
 import type { Replies, ReplyError, ReplyTarget } from '../requests/replies.js';
 import type { RequestsInFlight } from '../requests/requests-in-flight.js';
 import type { Traces } from '../requests/traces.js';
@@ -284,7 +285,10 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     for (const read of this.all()) {
       const lost = read.leftOut | (read.failed & ~read.done);
       if (this.#options.deadlines.isOverdue(read, read.set, lost) || read.target?.closed === true) this.expire(read);
-      else if (this.#isLate(read, nowMs)) this.#contactRemainingReplicas(read);
+      else if (!this.#isLate(read, nowMs)) continue;
+      else if (read.refusal === READ_NEEDS_DISK && read.deadlineMs <= nowMs + FULL_DISK_NOTICE_MS)
+        this.fail(read, READ_AWAITED_DISK);
+      else this.#contactRemainingReplicas(read);
     }
   }
 
@@ -313,6 +317,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     if (!read.isRepairing) {
       if (!this.hasEnoughAnswers(read)) return;
       this.onEnoughAnswers(read);
+      if (read.id !== id) return;
       read.isRepairing = true;
       read.target?.trace?.markStage('quorum');
       if (!read.isQuorum(read.confirmed)) this.readRepair(read, read.answered);

@@ -58,6 +58,7 @@ const ERROR_BY_RESULT_KIND = {
   'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
   overflow: COUNTER_OVERFLOW_ERROR,
   'too-many-times': tooManyTimesError(REGISTER_TIMES_MAX),
+  'entries-outdated': refusal('unavailable', 'the counter was deleted during this read; try again'),
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
   early: AHEAD_OF_EARLIER_WRITE_ERROR,

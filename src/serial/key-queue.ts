@@ -82,10 +82,10 @@ export abstract class KeyQueue extends Round {
   }
 
   /** An operation in the batch stays in its round, but its result is discarded. */
-  protected expire(isOverdue: (operation: SerialOperation) => boolean): void {
+  protected expire(isOverdue: (operation: SerialOperation) => boolean, error?: ReplyError): void {
     for (let one = this.batch.first; one !== undefined; one = one.next)
-      if (!one.hasFailed && isOverdue(one)) this.#fail(one, timeoutOf(one));
-    if (this.waiting.some(isOverdue)) this.failWaiting(isOverdue);
+      if (!one.hasFailed && isOverdue(one)) this.#fail(one, error ?? timeoutOf(one));
+    if (this.waiting.some(isOverdue)) this.failWaiting(isOverdue, error);
   }
 
   /** Puts the batch back at the front of the queue. */

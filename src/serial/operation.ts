@@ -10,6 +10,7 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
+import { BEGIN_DELETION } from '../model/counter-register.js';
 import type { ScriptSources } from '../model/script-sources.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../requests/replies.js';
@@ -182,9 +183,9 @@ export class SerialOperation {
     return this.isWrite && (this.isSent || this.#isElsewhere || this.followsRemovals);
   }
 
-  /** Whether it is the second half of a counter's deletion, whose first has removed the entries. */
+  /** Whether it is the last step of a counter's deletion, which has removed the entries before. */
   get followsRemovals(): boolean {
-    return this.opcode === Opcode.counterDelete && !this.isFromClient;
+    return this.opcode === Opcode.counterDelete && !this.isFromClient && this.amount !== BEGIN_DELETION;
   }
 
   /** The holder that works, and from which the operation takes its key; or 0. */

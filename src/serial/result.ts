@@ -15,6 +15,7 @@ import { Span } from '../model/span.js';
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
  * - `early`: it was not evaluated, since the write that it follows has not arrived.
  * - `past-bound`, `second-effect`: a plain write was not applied, since its terms forbid that.
+ * - `entries-outdated`: a deletion may have ended the entries that a `sum` has read.
  * - `forgotten`: the state has forgotten whether it was applied.
  */
 export type ResultKind =
@@ -28,6 +29,7 @@ export type ResultKind =
   | 'wrong-type'
   | 'bad-edit'
   | 'locked'
+  | 'entries-outdated'
   | 'holds-space'
   | 'holds-database'
   | 'no-space'

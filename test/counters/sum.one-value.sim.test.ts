@@ -83,6 +83,8 @@ staged('a read of a counter at rest takes no serial read', THREE, async (t, stag
   await db.counter('c', { ttlMs: 100 }).add(100n);
   await db.counter('c', { expiresAt }).subtract(4n);
   await stage.pause(500);
+  // The first read marks the expiry.
+  await db.counter('c').get({ consistency: 'all' });
   const rounds = roundsOf(stage);
   for (const consistency of ['quorum', 'all'] as const)
     t.is(await db.counter('c').get({ consistency }), 2n ** 40n - 3n);

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { CLOCKS_APART_MS_MAX } from '../../src/model/fresh-expiry.js';
 import { clientOn, pass, proposerOf, withClient } from '../client/support/client-stage.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 
@@ -26,7 +27,7 @@ test('a getMany compares values, deletions, absent keys and serial strings toget
     await db.deleteMany(KEYS.slice(20, 25));
     await db.set(KEYS[25], 'expired', { ttlMs: 50 });
     for (const key of KEYS.slice(0, 5)) for (const _ of [1, 2]) await db.cas(key, key, key);
-    await pass(cluster, 100);
+    await pass(cluster, 100 + CLOCKS_APART_MS_MAX);
     const singles = countSingleReads(cluster);
     t.deepEqual(
       (await db.getMany(KEYS)).map(({ value }) => value),

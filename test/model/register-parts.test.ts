@@ -1,7 +1,7 @@
 import { addLiveParts, sumOfParts } from '@memdb/protocol';
 import test from 'ava';
 import * as fc from 'fast-check';
-import { DELETED_AT_MS, REGISTER_TIMES_MAX, readRegister } from '../../src/model/counter-register.js';
+import { MARK_MAX, REGISTER_TIMES_MAX, readRegister } from '../../src/model/counter-register.js';
 import { RegisterParts } from '../../src/model/register-parts.js';
 import { Span } from '../../src/model/span.js';
 
@@ -19,7 +19,7 @@ test('the parts of a register sum, expire and are stored as a map of them would 
     t.is(loaded.sumAt(wallMs), sumOfParts(live));
     t.is(loaded.expiresAtMs, model.has(0) ? 0 : Math.max(...model.keys()));
     loaded.dropExpired(wallMs);
-    for (let ms = 0; ms <= 40; ms++) t.is(loaded.get(ms), (ms === DELETED_AT_MS ? model : live).get(ms));
+    for (let ms = 0; ms <= 40; ms++) t.is(loaded.get(ms), (ms <= MARK_MAX ? model : live).get(ms));
   });
   await fc.assert(property, { seed: 1 });
 });

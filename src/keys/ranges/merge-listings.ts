@@ -9,6 +9,7 @@ import {
 } from '@memdb/protocol';
 import { hasMajority } from '../../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
+import { hasJustExpired } from '../../model/fresh-expiry.js';
 import { folderLengthOf } from '../../model/ordered-names/range-parts.js';
 import { latin1Of } from '../../model/page.js';
 import { type Listing, Standing } from './listing.js';
@@ -206,9 +207,10 @@ function agreedEntry(
   for (let at = 0; at < count; at++) {
     let entry = holders[at].listing;
     const { standing, expiresAtMs } = entry;
-    // A serial value expires only through a round.
+    // A serial value expires only through a round, and a plain one at first through a repair.
     if (standing === Standing.unsure || (standing !== Standing.plain && expiresAtMs !== 0 && expiresAtMs <= wallMs))
       continue;
+    if (hasJustExpired(expiresAtMs, wallMs)) continue;
     let agreeing = 0;
     for (let other = at; other < count; other++) {
       const { member, listing } = holders[other];

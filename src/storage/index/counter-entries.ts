@@ -11,7 +11,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import { entryGeneration, writeCounterEntryId } from '../../model/counter-entry.js';
-import { addRegisterAt, type Int64Sum, partsOfRegisterAt } from '../../model/counter-register.js';
+import { addRegisterAt, type Int64Sum, partsOfRegisterAt, RegisterMarks } from '../../model/counter-register.js';
 import { KeyValue } from '../../model/key-value.js';
 import {
   COUNTER_ENTRY_VALUE_BYTES,
@@ -38,6 +38,8 @@ import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
+
+const SCRATCH_MARKS = new RegisterMarks();
 
 const GENERATION_META_PREFIX = 'counters/';
 /**
@@ -245,6 +247,11 @@ export class CounterEntries {
     const head = readPaxosHeaderIntoScratch(this.#register.view, this.#registerOffset);
     const { acceptedCounter: counter, acceptedNode: node, acceptedGeneration: generation } = head;
     return head.isVote && isFirm(head) ? { counter, node, generation } : NO_BALLOT;
+  }
+
+  /** The marks of that register. They are valid until the next call. Hot path. */
+  marksAt(wallMs: number): RegisterMarks {
+    return SCRATCH_MARKS.read(this.#register?.view, this.#registerOffset, wallMs);
   }
 
   /** Adds to `sum` what that register counts at `wallMs`. Hot path. */

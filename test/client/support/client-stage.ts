@@ -70,3 +70,24 @@ export async function commandIn(db: Client, database: number, ...words: string[]
 
 /** Runs `work` as another task of the program would, although a transaction's function calls it. */
 export const asOtherTask: <Result>(work: () => Result) => Result = AsyncLocalStorage.snapshot();
+
+/** A client that reaches only this node, which so coordinates its calls. */
+export function clientAt(cluster: SimCluster, node: string, machine = `at-${node}`): Promise<Client> {
+  for (const other of cluster.names) if (other !== node) cluster.world.cut(machine, other);
+  return clientOn(cluster, machine, { timeoutMs: 20_000 });
+}
+
+/** Leaves these nodes no room on their disks. */
+export async function fillDisks(cluster: SimCluster, names: readonly string[]): Promise<void> {
+  for (const name of names) {
+    const disk = cluster.world.disk(name);
+    disk.behaviour.capacityBytes = disk.usedBytes();
+  }
+  for (const name of names) {
+    const db = await clientAt(cluster, name, `filler-${name}`);
+    for (const bytes of [2000, 1])
+      for (let at = 0; cluster.node(name).store?.admission(bytes === 1 ? 50 : 5000, 0) !== 'disk-full'; at++)
+        await db.set(`filler ${name} ${bytes} ${at}`, 'f'.repeat(bytes), { consistency: 'one' }).catch(() => {});
+    await db.close();
+  }
+}

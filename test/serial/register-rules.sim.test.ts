@@ -1,0 +1,83 @@
+import type { Client } from '@memdb/client';
+import test from 'ava';
+import { all, clientAt, pass, withClient } from '../client/support/client-stage.js';
+import { addPlainly } from '../counters/plain-add.js';
+import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
+
+/** A counter with 100 in an entry, and 5 in its register. */
+async function mixed(db: Client, name: string) {
+  await addPlainly(db.counter(name), 100n, 'all');
+  await db.counter(name).add(5n, { consistency: 'all' });
+}
+
+const clientsAtEach = (cluster: SimCluster) => Promise.all(cluster.names.map((name) => clientAt(cluster, name)));
+
+test('a counter with plain and other adds is deleted at one moment, whichever links are slow', (t) =>
+  withClient({}, async (db, cluster) => {
+    const clients = await clientsAtEach(cluster);
+    const links = cluster.names.flatMap((from) => cluster.names.flatMap((to) => (from === to ? [] : [[from, to]])));
+    for (let round = 0; round < 108; round++) {
+      const name = `c${round}`;
+      await mixed(db, name);
+      const [from, to] = links[round % links.length];
+      cluster.world.network.link(from, to).detour(round % 4 === 0 ? 3 : 25);
+      const deletion = clients[Math.floor(round / 6) % 3].counter(name).delete();
+      const adds = round >= 54;
+      const reads: Promise<void>[] = [];
+      const values = adds ? [105n, 1105n, 1000n, 0n] : [105n, 0n];
+      let isGone = false;
+      let added: Promise<unknown> | undefined;
+      for (let tick = 0; tick < 60; tick++) {
+        if (adds && tick === round % 9) added = db.counter(name).add(1000n);
+        const allowed = isGone ? [0n, 1000n] : values;
+        for (const client of clients)
+          reads.push(
+            client
+              .counter(name)
+              .get()
+              .then((value) => {
+                isGone ||= value === 0n || value === 1000n;
+                t.true(allowed.includes(value), `${value} in round ${round}`);
+              }),
+          );
+        await pass(cluster, tick < 30 ? 0.4 : 3);
+      }
+      await Promise.all([deletion, ...reads]);
+      t.is(await db.counter(name).get(), (await added) === 1000n ? 1000n : 0n);
+      t.true([undefined, 1105n, 1000n].includes((await added) as bigint));
+      cluster.world.network.healLink(cluster.world.network.link(from, to));
+    }
+  }));
+
+test('a deletion whose coordinator dies takes effect whole or not at all, and spares later plain adds', async (t) => {
+  const outcomes = new Set<string>();
+  for (let afterMs = 0; afterMs < 40; afterMs += 2)
+    await withClient({}, async (_db, cluster) => {
+      const [deleter, other] = await clientsAtEach(cluster);
+      await mixed(other, 'c');
+      await mixed(other, 'idle');
+      const deletions = ['c', 'idle'].map((name) =>
+        deleter
+          .counter(name)
+          .delete({ timeoutMs: 500 })
+          .then(
+            () => 'ok',
+            () => 'failed',
+          ),
+      );
+      await pass(cluster, afterMs);
+      cluster.crash('n1');
+      const [outcome] = await Promise.all(deletions);
+      const left = await other.counter('c').get();
+      outcomes.add(`${outcome} ${left}`);
+      await other.counter('c').add(7n, { consistency: 'one' });
+      await pass(cluster, 20_000);
+      await other.counter('c').get();
+      const isIdleGone = (await other.counter('idle').get()) === 0n;
+      await pass(cluster, 100);
+      t.is(await other.counter('c').get(), left + 7n);
+      t.is(await other.counter('c').add(1n), left + 8n);
+      t.is((await all(other.counters())).includes('idle'), !isIdleGone);
+    });
+  t.deepEqual([...outcomes].sort(), ['failed 0', 'failed 105', 'ok 0']);
+});
