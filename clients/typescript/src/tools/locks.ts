@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer';
 import {
+  claimIn,
   decodeLockLine,
   isLineOfKey,
   isTicketId,
@@ -112,7 +113,7 @@ export function isHeldLock(key: Uint8Array, value: Uint8Array): boolean {
   // It spares most values the parsing.
   if (!Buffer.from(value.buffer, value.byteOffset, value.length).includes('"leaseMs"')) return false;
   const line = decodeLockLine(value);
-  return line !== undefined && isLineOfKey(line, key);
+  return line !== undefined && isLineOfKey(line, key) && claimIn(key, value) === undefined;
 }
 
 function showTicket({ holder, leaseMs, at, value }: LockTicket, address: string | undefined): ShownTicket {
