@@ -54,6 +54,7 @@ class Reading {
     this.storage.untilAdmitted();
     const replicas = new Uint16Array(3 * PARTITIONS).map((_, place) => 1 + (place % 3));
     const topology = {
+      clusterId: new Uint8Array(16),
       epoch: 1,
       partitions: PARTITIONS,
       replicas: 3,
