@@ -34,7 +34,7 @@ export function createStatistics(): Statistics {
 export interface ClientStatistics extends Readonly<Statistics> {
   /** Operations that were called and have not ended. */
   readonly inProgress: number;
-  /** The part of `inProgress` that waits in the client for a connection, or for capacity on one. */
+  /** The part of `inProgress` that waits in the client for a connection, for capacity on one, or for earlier calls. */
   readonly queued: number;
   /** Number of connections that currently accept requests. */
   readonly connections: number;
