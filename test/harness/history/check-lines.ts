@@ -1,7 +1,7 @@
 import { checkRegister, type RegisterOperation } from '../simulator/checks/check-register.js';
 import type { RegisterInput, RegisterOutput } from '../simulator/checks/register-model.js';
 import { checkCounter, isOfCounter } from './history-counters.js';
-import { encodeHistory, type HistoryLine } from './history-line.js';
+import { encodeHistory, type HistoryLine, ordersOf } from './history-line.js';
 
 /** Checks a history for linearizability. Returns one message for each key that violates it. */
 export function checkLines(lines: readonly HistoryLine[]): string[] {
@@ -12,18 +12,20 @@ export function checkLines(lines: readonly HistoryLine[]): string[] {
     const counted = ofKey.filter(
       ({ outcome, operation }) => outcome === 'ok' || (outcome === 'unknown' && operation !== 'get'),
     );
-    const verdict = isOfCounter(ofKey[0]) ? checkCounter(ofKey) : checkRegister(counted.map(operationOf));
+    const verdict = isOfCounter(ofKey[0]) ? checkCounter(ofKey) : checkRegister(operationsOf(counted));
     return verdict === 'linearizable' ? [] : [`the history of ${key} is ${verdict}:\n${encodeHistory(ofKey)}`];
   });
 }
 
-function operationOf(line: HistoryLine): RegisterOperation {
-  return {
+function operationsOf(lines: readonly HistoryLine[]): RegisterOperation[] {
+  const orders = ordersOf(lines);
+  return lines.map((line, at) => ({
     input: inputOf(line),
     output: outputOf(line),
     begun: line.start,
     answered: line.end ?? Number.POSITIVE_INFINITY,
-  };
+    after: orders[at],
+  }));
 }
 
 function inputOf({ operation, arguments: given }: HistoryLine): RegisterInput {

@@ -17,16 +17,21 @@ const REFUSED_PAUSE_MS = 20;
 const RESOLVED_SHARE = 0.5;
 /** Share of the operations that go to a counter. */
 const COUNTER_SHARE = 0.25;
+/** Share of a client's steps that are bursts, if it makes any. */
+const BURST_SHARE = 0.5;
 
 type HistoryRequest = Pick<HistoryLine, 'operation' | 'arguments'>;
 
 /** A plain key gets only `get`, `set` and `delete`, with default options. The others get serial operations. */
 const isPlain = (key: string): boolean => key.startsWith('plain-');
 
-/** Sequential clients that call a few shared keys and counters, and record the history. */
+/** Clients that call a few shared keys and counters, and record the history. A burst is several calls on one key, which are awaited together. */
 export class HistoryClients {
   readonly lines: HistoryLine[] = [];
   readonly #clients: readonly Client[];
+  readonly #burstMax: number;
+  /** The lines of the calls that have failed as `unknown`, and which `resolve` has found applied. They have no place in the order. */
+  readonly #resolved: WeakSet<HistoryLine> = new WeakSet();
   readonly #zero: bigint = process.hrtime.bigint();
   readonly #counts: Map<string, number> = new Map();
   readonly #keys: string[] = [];
@@ -43,8 +48,9 @@ export class HistoryClients {
   /** Number of keys that had been purged when they were reused. */
   purgedKeys = 0;
 
-  constructor(clients: readonly Client[]) {
+  constructor(clients: readonly Client[], burstMax: number) {
     this.#clients = clients;
+    this.#burstMax = burstMax;
     this.#processes = clients.length;
     this.#done = Promise.all(clients.map((client, process) => this.#run(client, process)));
   }
@@ -60,7 +66,9 @@ export class HistoryClients {
     const [client] = this.#clients;
     for (const key of this.#counts.keys()) {
       for (let isRead = false; !isRead;) {
-        isRead = (await this.#do(client, this.#processes, key, { operation: 'get', arguments: {} })) === 'ok';
+        const line = await this.#do(client, this.#processes, key, { operation: 'get', arguments: {} });
+        this.lines.push(line);
+        isRead = line.outcome === 'ok';
       }
     }
   }
@@ -68,21 +76,37 @@ export class HistoryClients {
   async #run(client: Client, first: number): Promise<void> {
     let process = first;
     while (!this.#isStopping) {
-      if (random.chance(COUNTER_SHARE)) {
-        const line = await this.#counters.run(client, process, () => this.#now());
-        this.lines.push(line);
-        if (line.outcome === 'unknown') process = this.#processes++;
-        continue;
-      }
-      const key = this.#pickKey();
-      const count = this.#counts.get(key);
-      if (count === 1 && this.#reused.has(key)) await this.#countIfPurged(client, key);
-      const request: HistoryRequest =
-        count === KEY_OPERATIONS_MAX ? { operation: 'delete', arguments: {} } : this.#pick(key);
-      const outcome = await this.#do(client, process, key, request);
+      const length = random.chance(BURST_SHARE) ? this.#burstMax : 1;
+      const lines = await (random.chance(COUNTER_SHARE)
+        ? Promise.all(Array.from({ length }, () => this.#counters.run(client, process, () => this.#now())))
+        : this.#callKey(client, process, length));
+      this.#record(lines);
       // An operation of unknown outcome may still be in flight, so the client continues as a new process.
-      if (outcome === 'unknown') process = this.#processes++;
-      if (outcome !== 'ok') await new Promise((resolve) => setTimeout(resolve, REFUSED_PAUSE_MS));
+      if (lines.some(({ outcome }) => outcome === 'unknown')) process = this.#processes++;
+      if (lines.some(({ outcome }) => outcome !== 'ok')) await sleep(REFUSED_PAUSE_MS);
+    }
+  }
+
+  async #callKey(client: Client, process: number, length: number): Promise<HistoryLine[]> {
+    const key = this.#pickKey();
+    const before = this.#counts.get(key) ?? 0;
+    const calls = Math.min(length, KEY_OPERATIONS_MAX - before);
+    this.#counts.set(key, before + calls);
+    if (before === 0 && this.#reused.has(key)) await this.#countIfPurged(client, key);
+    const requestOf = (count: number): HistoryRequest =>
+      count === KEY_OPERATIONS_MAX ? { operation: 'delete', arguments: {} } : this.#pick(key);
+    return Promise.all(
+      Array.from({ length: calls }, (_, at) => this.#do(client, process, key, requestOf(before + at + 1))),
+    );
+  }
+
+  /** Each call of a burst that has succeeded must follow the last one on its key that has. */
+  #record(burst: readonly HistoryLine[]): void {
+    let last: HistoryLine | undefined;
+    for (const line of burst) {
+      const isOrdered = line.outcome === 'ok' && !this.#resolved.has(line);
+      this.lines.push(isOrdered && last?.key === line.key ? { ...line, after: last.start } : line);
+      if (isOrdered) last = line;
     }
   }
 
@@ -92,7 +116,6 @@ export class HistoryClients {
     const count = known === undefined ? KEY_OPERATIONS_MAX : (this.#counts.get(known) ?? 0);
     const key = known === undefined || count >= KEY_OPERATIONS_MAX ? this.#nextKey(known) : known;
     this.#keys[at] = key;
-    this.#counts.set(key, (this.#counts.get(key) ?? 0) + 1);
     return key;
   }
 
@@ -127,13 +150,12 @@ export class HistoryClients {
     return { operation: 'cas', arguments: { expected, next: value } };
   }
 
-  async #do(client: Client, process: number, key: string, request: HistoryRequest): Promise<HistoryLine['outcome']> {
+  async #do(client: Client, process: number, key: string, request: HistoryRequest): Promise<HistoryLine> {
     const start = this.#now();
-    const note = (result: HistoryLine['result'], outcome: HistoryLine['outcome']): HistoryLine['outcome'] => {
+    const note = (result: HistoryLine['result'], outcome: HistoryLine['outcome']): HistoryLine => {
       const end = outcome === 'unknown' ? null : this.#now();
       const { operation, arguments: given } = request;
-      this.lines.push({ process, operation, key, arguments: given, result, outcome, start, end });
-      return outcome;
+      return { process, operation, key, arguments: given, result, outcome, start, end };
     };
     try {
       return note(await this.#send(client, key, request), 'ok');
@@ -142,8 +164,10 @@ export class HistoryClients {
       // A read has no effect, whatever became of it.
       if (error.outcome === 'not-applied' || request.operation === 'get') return note(null, 'not-applied');
       const settled = await this.#settle(client, error);
-      if (settled === 'applied') return note(request.operation === 'cas' ? { applied: true } : null, 'ok');
-      return note(null, settled);
+      if (settled !== 'applied') return note(null, settled);
+      const line = note(request.operation === 'cas' ? { applied: true } : null, 'ok');
+      this.#resolved.add(line);
+      return line;
     }
   }
 

@@ -1,7 +1,7 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { checkLinearizable, type SequentialModel, type Verdict } from '../simulator/checks/linearizability.js';
 import type { SimRandom } from '../simulator/world/sim-random.js';
-import type { HistoryLine } from './history-line.js';
+import { type HistoryLine, ordersOf } from './history-line.js';
 
 /** Operations on one counter, before another takes its place. An unknown outcome counts as several: each doubles the checker's work. */
 const [COUNTER_OPERATIONS_MAX, UNKNOWN_WEIGHT] = [120, 30];
@@ -76,13 +76,14 @@ export function isOfCounter({ operation }: HistoryLine): boolean {
 }
 
 export function checkCounter(lines: readonly HistoryLine[]): Verdict {
-  const operations = lines
-    .filter(({ outcome }) => outcome !== 'not-applied')
-    .map((line) => ({
-      input: line,
-      output: line.result ?? undefined,
-      begun: line.start,
-      answered: line.end ?? Number.POSITIVE_INFINITY,
-    }));
+  const counted = lines.filter(({ outcome }) => outcome !== 'not-applied');
+  const orders = ordersOf(counted);
+  const operations = counted.map((line, at) => ({
+    input: line,
+    output: line.result ?? undefined,
+    begun: line.start,
+    answered: line.end ?? Number.POSITIVE_INFINITY,
+    after: orders[at],
+  }));
   return checkLinearizable(COUNTER_MODEL, operations);
 }

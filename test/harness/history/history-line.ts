@@ -11,7 +11,7 @@ const OPERATIONS = [
 
 /** One operation of a history: one line of the history file (docs/design/testing.md). */
 export interface HistoryLine {
-  /** A sequential client. It runs no further operation after one of unknown outcome. */
+  /** A client. It awaits each operation or burst, and runs no further one after an unknown outcome. */
   readonly process: number;
   readonly operation: (typeof OPERATIONS)[number];
   readonly key: string;
@@ -33,6 +33,15 @@ export interface HistoryLine {
   /** Nanoseconds since the history began; `end` is null if the outcome is unknown. */
   readonly start: number;
   readonly end: number | null;
+  /** The `start` of an operation of its burst that must take effect before it. */
+  readonly after?: number;
+}
+
+/** For each line, the indexes of those that must take effect before it, as `checkLinearizable` takes them. */
+export function ordersOf(lines: readonly HistoryLine[]): number[][] {
+  return lines.map(({ process, after }) =>
+    lines.flatMap((earlier, at) => (earlier.process === process && earlier.start === after ? at : [])),
+  );
 }
 
 /** Encodes a history as JSON lines, in the order in which the operations began. */

@@ -7,7 +7,7 @@ import { decodeHistory, encodeHistory } from './history-line.js';
 import { runHistory } from './run-history.js';
 
 const USAGE =
-  'npm run history -- --out FILE [--minutes 5] [--nodes 5] [--clients 8] [--timeout-ms 1000] [--only-pauses] [--saturate], or --check FILE';
+  'npm run history -- --out FILE [--minutes 5] [--nodes 5] [--clients 8] [--timeout-ms 1000] [--burst 1] [--only-pauses] [--resets] [--saturate], or --check FILE';
 
 process.exitCode = await main(process.argv.slice(2));
 
@@ -21,7 +21,9 @@ async function main(args: readonly string[]): Promise<number> {
     nodes: text,
     clients: text,
     'timeout-ms': text,
+    burst: text,
     'only-pauses': flag,
+    resets: flag,
     saturate: flag,
   };
   const { values } = parseArgs({ args: [...args], options });
@@ -30,7 +32,8 @@ async function main(args: readonly string[]): Promise<number> {
   const nodes = Number(values.nodes ?? 5);
   const clients = Number(values.clients ?? 8);
   const timeoutMs = Number(values['timeout-ms'] ?? 1000);
-  if (values.out === undefined || !(timeoutMs >= 1) || !(minutes > 0) || !(nodes >= 1) || !(clients >= 1)) {
+  const burst = Number(values.burst ?? 1);
+  if (values.out === undefined || !(minutes > 0) || ![timeoutMs, nodes, clients, burst].every((one) => one >= 1)) {
     console.error(USAGE);
     return 2;
   }
@@ -42,9 +45,11 @@ async function main(args: readonly string[]): Promise<number> {
       milliseconds: minutes * 60_000,
       timeoutMs,
       onlyPauses: values['only-pauses'] === true,
+      resets: values.resets === true,
+      burst,
       saturates: values.saturate === true,
     });
-    if (uncut !== undefined) console.log(`no links are cut: ${uncut}`);
+    if (uncut !== undefined) console.log(`no links are cut or reset: ${uncut}`);
     console.log(`faults: ${JSON.stringify(faults)}; keys that were purged and used again: ${purgedKeys}`);
     writeFileSync(values.out, encodeHistory(lines));
   } finally {

@@ -9,20 +9,23 @@ const PAUSE_MS = [200, 1500] as const;
 const LASTS_MS = [300, 2500] as const;
 const SHORT_PAUSE_MS = [50, 500] as const;
 
-type Fault = 'kill' | 'kill-two' | 'pause' | 'short-pause' | 'cut' | 'one-way-cut' | 'isolate';
+type Fault = 'kill' | 'kill-two' | 'pause' | 'short-pause' | 'cut' | 'one-way-cut' | 'isolate' | 'reset';
 
-/** Injects random faults into real processes, one at a time: kill -9, SIGSTOP, one-way and two-way link cuts. */
+/** Injects random faults into real processes, one at a time: kill -9, SIGSTOP, link cuts, and resets of the clients' connections. */
 export class Nemesis {
   /** How often each kind of fault was injected. */
   readonly injected: Record<string, number> = {};
   readonly #cluster: RealCluster;
   readonly #network: TestNetwork | undefined;
-  readonly #onlyPauses: boolean;
+  readonly #faults: readonly Fault[];
   #isStopping = false;
 
   /** Links are cut only if there is a `network` (of network namespaces). */
-  constructor(cluster: RealCluster, network: TestNetwork | undefined, onlyPauses: boolean) {
-    this.#onlyPauses = onlyPauses;
+  constructor(cluster: RealCluster, network: TestNetwork | undefined, onlyPauses: boolean, resets: boolean) {
+    const faults: Fault[] = onlyPauses ? ['short-pause'] : ['kill', 'kill-two', 'pause', 'short-pause'];
+    if (network !== undefined && !onlyPauses) faults.push('cut', 'one-way-cut', 'isolate');
+    if (network !== undefined && resets) faults.push('reset');
+    this.#faults = faults;
     this.#cluster = cluster;
     this.#network = network;
   }
@@ -32,9 +35,7 @@ export class Nemesis {
     while (!this.#isStopping) {
       await sleep(random.between(...PAUSE_MS));
       if (this.#isStopping) return;
-      const faults: Fault[] = ['kill', 'kill-two', 'pause', 'short-pause'];
-      if (this.#network !== undefined) faults.push('cut', 'one-way-cut', 'isolate');
-      const fault = this.#onlyPauses ? 'short-pause' : random.pick(faults);
+      const fault = random.pick(this.#faults);
       this.injected[fault] = (this.injected[fault] ?? 0) + 1;
       await this.#inject(fault);
     }
@@ -62,6 +63,11 @@ export class Nemesis {
         this.#cluster.node(one).program.signal('SIGSTOP');
         await sleep(fault === 'pause' ? random.between(...LASTS_MS) : random.between(...SHORT_PAUSE_MS));
         this.#cluster.node(one).program.signal('SIGCONT');
+        return;
+      case 'reset':
+        this.#network?.resetClients(one);
+        await sleep(random.between(...SHORT_PAUSE_MS));
+        this.#network?.heal(one);
         return;
       case 'cut':
         this.#network?.between('cut', one, other);

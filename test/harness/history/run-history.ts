@@ -25,6 +25,10 @@ export interface HistoryOptions {
   readonly timeoutMs?: number;
   /** Whether the only faults are pauses of 50 to 500 ms. */
   readonly onlyPauses?: boolean;
+  /** Whether the clients' connections are reset too. */
+  readonly resets?: boolean;
+  /** How many calls on one key a client may make before it awaits them. Default 1. */
+  readonly burst?: number;
   /** Whether two threads for each core spin beside the nodes. */
   readonly saturates?: boolean;
 }
@@ -47,8 +51,8 @@ export async function runHistory(teardown: Teardown, options: HistoryOptions): P
   const cluster = await RealCluster.start(teardown, { nodes: options.nodes, place });
   const { timeoutMs = 1000 } = options;
   const clients = await Promise.all(Array.from({ length: options.clients }, () => cluster.connect({ timeoutMs })));
-  const load = new HistoryClients(clients);
-  const nemesis = new Nemesis(cluster, network, options.onlyPauses === true);
+  const load = new HistoryClients(clients, options.burst ?? 1);
+  const nemesis = new Nemesis(cluster, network, options.onlyPauses === true, options.resets === true);
   const spinners = Array.from(
     { length: options.saturates === true ? 2 * availableParallelism() : 0 },
     () => new Worker('for (;;);', { eval: true }),

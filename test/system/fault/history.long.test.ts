@@ -46,3 +46,25 @@ test('the linearizability checker rejects a lost write and an impossible compare
   t.deepEqual(checkLines([{ ...set, outcome: 'not-applied' }, lost]), []);
   t.deepEqual(checkLines([{ ...set, outcome: 'unknown', end: null }, lost]), []);
 });
+
+test('the linearizability checker rejects a burst whose calls have changed places', (t) => {
+  const line = (start: number, rest: Pick<HistoryLine, 'operation' | 'arguments' | 'result'>): HistoryLine => {
+    return { process: 0, key: 'k', outcome: 'ok', start, end: 10, ...rest };
+  };
+  const unseen = line(0, { operation: 'set', arguments: { value: 'unseen' }, result: null });
+  const pairs = [
+    [
+      line(1, { operation: 'get', arguments: {}, result: { value: 'a' } }),
+      line(2, { operation: 'set', arguments: { value: 'a' }, result: null }),
+      { ...unseen, outcome: 'unknown', end: null } as const,
+    ],
+    [
+      line(1, { operation: 'counter.get', arguments: {}, result: { sum: 5 } }),
+      line(2, { operation: 'counter.add', arguments: { amount: 5 }, result: { sum: 5 } }),
+    ],
+  ];
+  for (const [read, write, ...others] of pairs) {
+    t.is(checkLines([...others, read, write]).length, 0);
+    t.is(checkLines([...others, read, { ...write, after: read.start }]).length, 1);
+  }
+});

@@ -86,6 +86,11 @@ export class TestNetwork {
     this.#nft(node, 'add', 'element', 'inet', 'fault', 'cut_from', `{ ${this.#subnet}254 }`);
   }
 
+  /** Answers each packet of this process to the node with a TCP reset. */
+  resetClients(node: number): void {
+    this.#nft(node, 'add', 'element', 'inet', 'fault', 'reset_from', `{ ${this.#subnet}254 }`);
+  }
+
   /** Clears all faults on this node's incoming packets. */
   heal(node: number): void {
     for (const trouble of ['cut', 'lossy', 'reset'])

@@ -62,7 +62,9 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
     const writer = writers.get(found);
     if (writer !== undefined) kept.add(operations[writer]);
   }
-  return operations.filter((operation) => kept.has(operation));
+  const left = operations.filter((operation) => kept.has(operation));
+  const newIndexOf = (at: number): number[] => (kept.has(operations[at]) ? [left.indexOf(operations[at])] : []);
+  return left.map((one) => (one.after === undefined ? one : { ...one, after: one.after.flatMap(newIndexOf) }));
 }
 
 /** By value: the index of the operation that wrote it. Values with several writers are left out. */
