@@ -41,21 +41,24 @@ export const STRING_CALLS = [
   'get',
   'get',
   'getMany',
+  'getVersion',
   'contains',
   'set',
   'set',
+  'expiring set',
   'setMany',
   'delete',
   'deleteMany',
   'cas',
 ] as const;
-/** Those that an atomic database lacks. */
+/** Those that mean more in the main store than in an atomic database. */
 export const REPLICA_CALLS = ['quorumGet', 'serial set', 'serial delete', 'change'] as const;
 /** Those that mostly fail, and return what they have found. */
-export const FAILING_CALLS = ['compareAndSet', 'refused change'] as const;
+export const FAILING_CALLS = ['compareAndSet', 'refused change', 'typed setIfAbsent'] as const;
 type StringCall = 'typed set' | 'drop' | (typeof STRING_CALLS | typeof REPLICA_CALLS | typeof FAILING_CALLS)[number];
 type Text = string | undefined;
 
+const HOUR_MS = 3_600_000;
 const ASYNC_SCHEMA = {
   '~standard': { validate: async (value: unknown) => ({ value }) },
 } as const;
@@ -76,10 +79,23 @@ export function stringVariable(db: Client | Keyspace, key: string, calls: readon
           (db as Database).quorumGet(key).then(({ value }) => value),
           (value) => value,
         );
+      case 'getVersion':
+        return read(
+          name,
+          db.getVersion(key).then(({ value }) => value),
+          (value) => value,
+        );
       case 'contains':
         return read(name, db.contains(key), (value) => value !== undefined);
       case 'set':
         return random.chance(0.2) ? put(db.set(key, 'wanted'), 'wanted') : put(db.set(key, next), next);
+      case 'expiring set':
+        return put(db.set(key, next, { ttlMs: HOUR_MS }), next);
+      case 'typed setIfAbsent':
+        return write(name, db.json(ASYNC_SCHEMA).setIfAbsent(key, next), (value) => [
+          value === undefined,
+          value ?? JSON.stringify(next),
+        ]);
       case 'typed set':
         return put(db.json(ASYNC_SCHEMA).set(key, next), JSON.stringify(next));
       case 'serial set':
@@ -137,6 +153,42 @@ export function listVariable(db: Client | Keyspace, key: string): Variable<reado
     return write(name, list.pushLast([next]), (items) => [items.length + 1, [...items, next]]);
   };
   return { name: key, initial: [], call };
+}
+
+/** A hash with one field. */
+export function hashVariable(db: Client | Keyspace, key: string): Variable<Text> {
+  const hash = db.hash(key);
+  const call = (random: SimRandom, next: string): Step<Text> => {
+    const name = random.pick(['get', 'set', 'setIfAbsent', 'delete', 'clear', 'expire'] as const);
+    switch (name) {
+      case 'get':
+        return read(name, hash.get('field'), (value) => value);
+      case 'set':
+        return write(name, hash.set('field', next), (value) => [value === undefined, next]);
+      case 'setIfAbsent':
+        return write(name, hash.setIfAbsent('field', next), (value) => [value === undefined, value ?? next]);
+      case 'delete':
+        return write(name, hash.delete(['field']), (value) => [Number(value !== undefined), undefined]);
+      case 'clear':
+        return write(name, hash.clear(), (value) => [value !== undefined, undefined]);
+      case 'expire':
+        return write(name, hash.expire({ ttlMs: HOUR_MS }), (value) => [value !== undefined, value]);
+    }
+  };
+  return { name: key, initial: undefined, call };
+}
+
+/** The score of the only member of a sorted set; 0 while it is absent. */
+export function scoreVariable(db: Client | Keyspace, key: string): Variable<number> {
+  const scores = db.sortedSet(key);
+  const call = (random: SimRandom): Step<number> => {
+    const name = random.pick(['score', 'increment', 'increment', 'popMin'] as const);
+    if (name === 'score') return read(name, scores.score('member'), (score) => score || undefined);
+    if (name === 'increment') return write(name, scores.increment('member', 1), (score) => [score + 1, score + 1]);
+    const popped = scores.popMin().then((one) => one?.score);
+    return write(name, popped, (score) => [score || undefined, 0]);
+  };
+  return { name: key, initial: 0, call };
 }
 
 /** In format 9 adds have no order among themselves, so their results are not compared. */

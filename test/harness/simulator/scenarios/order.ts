@@ -4,10 +4,12 @@ import { libraryClient } from '../actors/connections.js';
 import {
   counterVariable,
   FAILING_CALLS,
+  hashVariable,
   listVariable,
   REPLICA_CALLS,
   STRING_CALLS,
   type Step,
+  scoreVariable,
   stringVariable,
   type Variable,
 } from '../actors/variable-calls.js';
@@ -16,11 +18,11 @@ import { SimCluster } from '../world/sim-cluster.js';
 import { ClientRun, resultOrError } from './client-run.js';
 import { LOSSES, loseNode } from './node-losses.js';
 
-const [INCIDENTS, CALLS] = [10, 160];
+const [INCIDENTS, CALLS] = [10, 200];
 /** More writes than a key keeps ids of. */
 const BURST = 1100;
 /** These delay calls for much less than 2 s, and lose no node. */
-const DELAYS = ['pause', 'late requests', 'late replies'] as const;
+const DELAYS = ['pause', 'pause of all', 'late requests', 'late replies'] as const;
 const FAULTS = [
   'none',
   'distances',
@@ -30,6 +32,8 @@ const FAULTS = [
   'stop',
   'move',
   'forwarding',
+  'clock jump',
+  'no majority',
   ...DELAYS,
   ...LOSSES,
 ] as const;
@@ -151,19 +155,26 @@ class Run extends ClientRun {
     const plain = STRING_CALLS.filter((call) => call !== 'cas');
     const failing = keepsFailures ? FAILING_CALLS : [];
     const space = db.space(`space-${count}`);
+    const [store, keys] = this.random.pick([
+      ['main', db],
+      ['atomic', atomic],
+      ['space', space],
+    ] as const);
     return [
       stringVariable(db, `plain-${count}`, [...plain, 'quorumGet']),
       stringVariable(db, `written-${count}`, ['set', 'set', 'set', 'setMany', 'delete', 'get']),
       stringVariable(db, `mixed-${count}`, [...STRING_CALLS, ...REPLICA_CALLS, ...failing, 'typed set']),
       stringVariable(db, `serial-${count}`, ['cas', 'serial set', 'serial delete', 'change', 'get', ...failing]),
       stringVariable(db, `compared-${count}`, ['set', 'cas', 'serial delete', ...failing, ...failing]),
-      stringVariable(atomic, `atomic-${count}`, [...STRING_CALLS, ...failing, 'typed set']),
+      stringVariable(atomic, `atomic-${count}`, [...STRING_CALLS, ...failing, 'typed set', 'change']),
       stringVariable(space, `in-space-${count}`, [...STRING_CALLS, ...failing, 'typed set']),
       stringVariable(db.space(`dropped-${count}`), `dropped-${count}`, [...STRING_CALLS, 'typed set', 'drop']),
       counterVariable(db, `counter-${count}`, keepsFailures),
       listVariable(db, `list-${count}`),
       listVariable(atomic, `atomic-list-${count}`),
       listVariable(space, `space-list-${count}`),
+      hashVariable(keys, `${store}-hash-${count}`),
+      scoreVariable(keys, `${store}-scores-${count}`),
     ] as Variable[];
   }
 
@@ -203,9 +214,14 @@ class Run extends ClientRun {
     else if (fault === 'slow disks') for (const name of names) world.disk(name).behaviour.slowChance = 0.05;
     else if (fault === 'late requests') world.network.link('program', struck).detour(delayMs);
     else if (fault === 'late replies') world.network.link(struck, 'program').detour(delayMs);
-    else if (fault === 'pause') {
-      world.pause(struck);
-      world.at(world.nowMs + delayMs, () => world.resume(struck));
+    else if (fault === 'clock jump') world.jumpWallClock(struck, random.pick([-1500, 1500]));
+    else if (fault === 'no majority') {
+      for (const [at, name] of names.entries()) for (const other of names.slice(at + 1)) world.cut(name, other);
+    } else if (fault === 'pause' || fault === 'pause of all') {
+      for (const name of fault === 'pause' ? [struck] : names) {
+        world.pause(name);
+        world.at(world.nowMs + delayMs, () => world.resume(name));
+      }
     } else if (fault === 'forwarding') {
       world.cut('program', struck);
       world.reset('program', struck);
