@@ -102,12 +102,12 @@ staged('a deletion needs a majority, and an add at one does not', THREE, async (
 });
 
 staged(
-  'a deletion either outlasts a silence of the other replicas, or has removed nothing',
+  'a deletion outlasts a silence of the other replicas that begins at any of its steps',
   THREE,
   async (t, stage) => {
     const { db, world, cluster } = stage;
     const results = new Set<string>();
-    for (let delayMs = 0; delayMs < 20; delayMs += delayMs < 6 ? 0.25 : 1) {
+    for (let delayMs = 0; delayMs < 40; delayMs += delayMs < 6 ? 0.5 : 1) {
       const counter = db.counter(`c${delayMs}`);
       await addPlainly(counter, 1n, 'all');
       world.at(world.nowMs + delayMs, () => {
@@ -123,7 +123,7 @@ staged(
       await stage.pause(3000);
       results.add(`${early ?? `${await deletion} late`}: ${await counter.get()}`);
     }
-    t.deepEqual([...results].sort(), ['done late: 0', 'done: 0', 'not-applied: 1']);
+    t.deepEqual([...results].sort(), ['done late: 0', 'done: 0']);
   },
 );
 

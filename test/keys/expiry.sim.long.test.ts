@@ -66,8 +66,8 @@ test('every kind of read returns a value until its time to live is over, and abs
     t.is(session.quorumGet(name, 'k').value, 'v');
   }
   world.run(world.nowMs + 2_000);
+  for (const name of cluster.names) t.is(cluster.ports(name).telemetry.metric('expired_keys'), 1);
   for (const name of cluster.names) {
-    t.is(cluster.ports(name).telemetry.metric('expired_keys'), 1);
     for (const level of [LEVEL.one, LEVEL.quorum, LEVEL.all]) {
       const { absent, counter, node } = session.get(name, 'k', level);
       // The version is still there, with its stamp: it is ordered like any other version.

@@ -1,3 +1,4 @@
+import type { Client } from '@memdb/client';
 import test from 'ava';
 import { simulateDistantWrites } from '../harness/simulator/scenarios/distant-writes.js';
 import { ZONE_NAMES } from '../harness/simulator/world/sim-zones.js';
@@ -151,10 +152,12 @@ test('writes of all zones to one plain key complete within a few round trips', a
   const stage = new ZonesStage(40, { nodes: 3 });
   // Clients that repeat their writes would make so hot a key serial.
   const plain = { repeatWrites: false };
-  const clients = [await stage.client('a', plain), await stage.client('b', plain), await stage.client('c', plain)];
+  // There are enough of them that no write waits for an earlier one of its client.
+  const clients: Client[] = [];
+  for (let at = 0; at < 48; at++) clients.push(await stage.client('abc'[at % 3], plain));
   const writes = Array.from({ length: 300 }, async (_, index) => {
     await stage.pause(3 * index);
-    return stage.roundTripsOf(() => clients[index % 3].set('hot', `${index}`));
+    return stage.roundTripsOf(() => clients[index % clients.length].set('hot', `${index}`));
   });
   const trips = await stage.settle(Promise.all(writes));
   t.true(Math.max(...trips) <= 3.5, `${trips}`);

@@ -1,3 +1,4 @@
+import type { Client } from '@memdb/client';
 import { errorText } from '../checks/broken-promise.js';
 import type { RunReport, SimulateOptions } from '../run/simulate.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -23,14 +24,17 @@ class Run extends IncidentRun<SimWorld> {
 
 async function writeUnaware(stage: ZonesStage, run: Run): Promise<void> {
   const [a, b, c] = [await stage.client('a'), await stage.client('b'), await stage.client('c')];
+  // A client has only one write to a key in flight.
+  const beside = await stage.client('a');
   for (const node of ['n2', 'n3']) stage.world.network.link(node, 'n1').detour(200);
   // These writes put the Lamport clock of zone b ahead, which zone a does not learn in time.
-  await stage.settle(Promise.all(Array.from({ length: 20 }, () => b.set('key', 'old'))));
-  const write = async (value: string, delayMs: number): Promise<void> => {
+  const keys = [...Array.from({ length: 19 }, (_, at) => `other-${at}`), 'key'];
+  await stage.settle(Promise.all(keys.map((key) => b.set(key, 'old'))));
+  const write = async (writer: Client, value: string, delayMs: number): Promise<void> => {
     await stage.pause(delayMs);
-    await a.set('key', value);
+    await writer.set('key', value);
     const copies = await Promise.all([b, c].map((db) => db.get('key', { consistency: 'one' })));
     if (!copies.includes('second')) run.fail(`the ${value} write is answered, and the other zones hold ${copies}`);
   };
-  await stage.settle(Promise.all([write('first', 0), write('second', run.random.between(2, 30))]));
+  await stage.settle(Promise.all([write(a, 'first', 0), write(beside, 'second', run.random.between(2, 30))]));
 }
