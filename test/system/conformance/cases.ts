@@ -5,6 +5,9 @@ export interface Case {
   readonly line: string;
   readonly operation: string;
   readonly timeoutMs: number;
+  readonly silentAfterMs: number;
+  /** The setting that is turned off, or the empty string. */
+  readonly without: string;
   /** Its length differs between operations, to cover the different code paths of the hash function. */
   readonly key: string;
   readonly nodes: number;
@@ -14,6 +17,7 @@ export interface Case {
 }
 
 const LONG_TIMEOUT_MS = 60_000;
+const SILENT_AFTER_MS = 60;
 
 export function readCases(): Case[] {
   const text = readFileSync(new URL('../../../../test/system/conformance/cases.txt', import.meta.url), 'utf8');
@@ -26,11 +30,13 @@ export function readCases(): Case[] {
 function caseOf(line: string): Case {
   const columns = line.split('|').map((column) => column.split(' ').filter((word) => word !== ''));
   if (columns.length !== 5) throw new Error(`a case has five columns: ${line}`);
-  const [[operation, , within], [nodes], faults, result, requests] = columns;
+  const [[operation, word, term], [nodes], faults, result, requests] = columns;
   return {
     line: line.replace(/ +/g, ' '),
     operation,
-    timeoutMs: within === undefined ? LONG_TIMEOUT_MS : Number(within),
+    timeoutMs: word === 'within' ? Number(term) : LONG_TIMEOUT_MS,
+    silentAfterMs: faults.includes('silence') ? SILENT_AFTER_MS : LONG_TIMEOUT_MS,
+    without: word === 'without' ? term : '',
     key: `${operation}/ü`,
     nodes: Number(nodes),
     faults,

@@ -26,7 +26,7 @@ export class FaultyNodes {
   readonly #cluster: FakeCluster;
   readonly #case: Case;
   readonly #ids: string[] = [];
-  /** The node that has left a read unanswered. It ignores pings too, since a read stays with a node that answers those. */
+  /** The node that has left a get or a set unanswered. It ignores pings too, since those stay with a node that answers those. */
   #silentNode = 0;
   #firstOpcode: number | undefined = undefined;
   /** A fault that is deferred until the next request. */
@@ -65,7 +65,7 @@ export class FaultyNodes {
     const [name, code = name] = fault.split(':');
     switch (name) {
       case 'silence':
-        if (request.opcode === Opcode.get) this.#silentNode = request.server.number;
+        if (request.opcode === Opcode.get || request.opcode === Opcode.set) this.#silentNode = request.server.number;
         return;
       case 'serve':
         serve(request);
@@ -117,8 +117,9 @@ export class FaultyNodes {
     if (id !== undefined) {
       const text = JSON.stringify(id);
       if (!this.#ids.includes(text)) this.#ids.push(text);
-      name += `#${this.#ids.indexOf(text) + 1}${isRepeated ? '+' : ''}`;
+      name += `#${this.#ids.indexOf(text) + 1}`;
     }
+    if (isRepeated || request.terms.floor !== 0) name += '+';
     this.#firstOpcode ??= request.opcode;
     if (request.opcode === this.#firstOpcode) return name;
     return `${name}:${Object.entries(Opcode).find(([, number]) => number === request.opcode)?.[0]}`;

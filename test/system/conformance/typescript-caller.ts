@@ -3,17 +3,15 @@ import { type Client, connect, MemDbError } from '@memdb/client';
 import type { Case } from './cases.js';
 import type { CallResult } from './run-cases.js';
 
-type Operation = (db: Client, key: string) => Promise<unknown>;
+type Operation = (db: Client, key: string, value: string) => Promise<unknown>;
 
 /** The operations of cases.txt. Those of the Java client are in ConformanceCaller.java. */
 const OPERATIONS: Readonly<Record<string, Operation>> = {
   get: (db, key) => db.get(key),
   contains: (db, key) => db.contains(key),
   'quorum-get': async (db, key) => (await db.quorumGet(key)).value,
-  set: (db, key) => db.set(key, 'new'),
+  set: (db, key, value) => db.set(key, value),
   delete: (db, key) => db.delete(key),
-  'set-twice': async (db, key) =>
-    (await Promise.all(['1', '2'].map((value) => resultText(db.set(key, value))))).join(', '),
   'get-many': async (db, key) => (await db.getMany([key]))[0].value,
   'set-many': async (db, key) => (await db.setMany([[key, 'new']]))[0].value,
   add: (db, key) => db.counter(key).add(1n, { consistency: 'one' }),
@@ -22,8 +20,8 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   cas: (db, key) => db.cas(key, 'old', 'new'),
   change: async (db, key) => (await db.change(key, { then: { set: 'new' } })).before,
   'serial-add': (db, key) => db.counter(key).add(1n, { consistency: 'serial' }),
-  'cas-and-resolve': (db, key) => resolved(db, OPERATIONS.cas(db, key)),
-  'serial-add-and-resolve': (db, key) => resolved(db, OPERATIONS['serial-add'](db, key)),
+  'cas-and-resolve': (db, key, value) => resolved(db, OPERATIONS.cas(db, key, value)),
+  'serial-add-and-resolve': (db, key, value) => resolved(db, OPERATIONS['serial-add'](db, key, value)),
   keys: async (db) => {
     const keys: string[] = [];
     for await (const key of db.keys()) keys.push(key);
@@ -36,10 +34,19 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
 };
 
-export async function callTypeScript({ operation, key, nodes, timeoutMs }: Case, url: string): Promise<CallResult> {
-  const db = await connect(url, { timeoutMs, connectTimeoutMs: 60_000, repeatWrites: false });
+export async function callTypeScript(
+  { operation, key, nodes, timeoutMs, silentAfterMs, without }: Case,
+  url: string,
+): Promise<CallResult> {
+  const db = await connect(url, {
+    timeoutMs,
+    silentAfterMs,
+    connectTimeoutMs: 60_000,
+    ...(without === '' ? {} : { [without]: false }),
+  });
   while (db.stats.connections < nodes) await setTimeout(2);
-  return { result: await resultText(OPERATIONS[operation](db, key)), close: () => db.close() };
+  const calls = operation.split('+').map((name, at) => resultText(OPERATIONS[name](db, key, String(at + 1))));
+  return { result: (await Promise.all(calls)).join(', '), close: () => db.close() };
 }
 
 async function resultText(call: Promise<unknown>): Promise<string> {

@@ -23,9 +23,9 @@ export function startJavaCaller(t: Teardown, { classPath }: Built): Caller {
     return answer;
   };
   let calls = 0;
-  return async ({ operation, key, nodes, timeoutMs }, url) => {
+  return async ({ operation, key, nodes, timeoutMs, silentAfterMs, without }, url) => {
     const number = String(++calls);
-    const result = await ask(number, operation, key, url, nodes, timeoutMs);
+    const result = await ask(number, operation, key, url, nodes, timeoutMs, without, silentAfterMs);
     return { result, close: async () => void (await ask(number, 'close')) };
   };
 }

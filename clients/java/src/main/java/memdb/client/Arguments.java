@@ -71,9 +71,31 @@ final class Arguments {
     return value;
   }
 
-  /** Null stays null; the caller's check accepts it or names the argument in its error. */
-  static byte[] bytes(String text) {
-    return text == null ? null : text.getBytes(UTF_8);
+  /**
+   * The bytes of a name. UTF-8 cannot hold half of a surrogate pair, so different names with one would become the same.
+   * Null stays null; the caller's check accepts it or names the argument in its error.
+   */
+  static byte[] bytes(String name) {
+    if (name == null || isWellFormed(name)) return valueBytes(name);
+    throw Failures.badArgument("A name has half of a surrogate pair, as if it was cut inside an emoji.");
+  }
+
+  /** Half of a surrogate pair becomes a question mark. */
+  static byte[] valueBytes(String value) {
+    return value == null ? null : value.getBytes(UTF_8);
+  }
+
+  /** Text with half of a surrogate pair equals no value that a read can return, so it gets a byte that no text has. */
+  static byte[] comparedBytes(String value) {
+    byte[] bytes = valueBytes(value);
+    return value == null || isWellFormed(value) ? bytes : new BodyWriter(1 + bytes.length).u8(0xff).bytes(bytes).finish();
+  }
+
+  private static boolean isWellFormed(String text) {
+    for (int at = 0; at < text.length(); at++) {
+      if (Character.isSurrogate(text.charAt(at)) && text.codePointAt(at++) <= Character.MAX_VALUE) return false;
+    }
+    return true;
   }
 
   static String text(byte[] bytes) {

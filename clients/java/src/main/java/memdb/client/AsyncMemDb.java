@@ -34,7 +34,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#getBytes(String, Option...)}. */
   public CompletableFuture<Optional<byte[]>> getBytes(String key, Option... options) {
-    return getBytes(Arguments.bytes(key), options);
+    return Call.orRefusal(() -> getBytes(Arguments.bytes(key), options));
   }
 
   /** As {@link MemDb#getBytes(byte[], Option...)}. */
@@ -44,7 +44,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#getVersion(String, Option...)}. */
   public CompletableFuture<Version> getVersion(String key, Option... options) {
-    return getVersion(Arguments.bytes(key), options);
+    return Call.orRefusal(() -> getVersion(Arguments.bytes(key), options));
   }
 
   /** As {@link MemDb#getVersion(byte[], Option...)}. */
@@ -54,7 +54,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#contains(String, Option...)}. */
   public CompletableFuture<Boolean> contains(String key, Option... options) {
-    return contains(Arguments.bytes(key), options);
+    return Call.orRefusal(() -> contains(Arguments.bytes(key), options));
   }
 
   /** As {@link MemDb#contains(byte[], Option...)}. */
@@ -64,7 +64,7 @@ public final class AsyncMemDb {
 
   /** As {@link QuorumGet#await}. */
   public CompletableFuture<QuorumResult> quorumGet(String key, Option... options) {
-    return quorumGet(Arguments.bytes(key), options);
+    return Call.orRefusal(() -> quorumGet(Arguments.bytes(key), options));
   }
 
   /** As {@link QuorumGet#await}. */
@@ -74,12 +74,12 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#set(String, String, Option...)}. */
   public CompletableFuture<Void> set(String key, String value, Option... options) {
-    return set(Arguments.bytes(key), Arguments.bytes(value), options);
+    return Call.orRefusal(() -> set(Arguments.bytes(key), Arguments.valueBytes(value), options));
   }
 
   /** As {@link MemDb#set(String, byte[], Option...)}. */
   public CompletableFuture<Void> set(String key, byte[] value, Option... options) {
-    return set(Arguments.bytes(key), value, options);
+    return Call.orRefusal(() -> set(Arguments.bytes(key), value, options));
   }
 
   /** As {@link MemDb#set(byte[], byte[], Option...)}. */
@@ -89,7 +89,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#delete(String, Option...)}. */
   public CompletableFuture<Void> delete(String key, Option... options) {
-    return delete(Arguments.bytes(key), options);
+    return Call.orRefusal(() -> delete(Arguments.bytes(key), options));
   }
 
   /** As {@link MemDb#delete(byte[], Option...)}. */
@@ -99,7 +99,8 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#cas(String, String, String, Option...)}. */
   public CompletableFuture<Boolean> cas(String key, String expected, String next, Option... options) {
-    return cas(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+    return Call.orRefusal(() ->
+        cas(Arguments.bytes(key), Arguments.comparedBytes(expected), Arguments.valueBytes(next), options));
   }
 
   /** As {@link MemDb#cas(byte[], byte[], byte[], Option...)}. */
@@ -109,7 +110,8 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#compareAndSet(String, String, String, Option...)}. */
   public CompletableFuture<CasResult> compareAndSet(String key, String expected, String next, Option... options) {
-    return compareAndSet(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+    return Call.orRefusal(() ->
+        compareAndSet(Arguments.bytes(key), Arguments.comparedBytes(expected), Arguments.valueBytes(next), options));
   }
 
   /** As {@link MemDb#compareAndSet(byte[], byte[], byte[], Option...)}. */
@@ -119,7 +121,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#change(String, Change, Option...)}. */
   public CompletableFuture<ChangeResult> change(String key, Change change, Option... options) {
-    return change(Arguments.bytes(key), change, options);
+    return Call.orRefusal(() -> change(Arguments.bytes(key), change, options));
   }
 
   /** As {@link MemDb#change(byte[], Change, Option...)}. */
@@ -200,7 +202,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#lock(String, Option...)}. */
   public CompletableFuture<FencedLock> lock(String name, Option... options) {
-    return lock(Arguments.bytes(name), options);
+    return Call.orRefusal(() -> lock(Arguments.bytes(name), options));
   }
 
   /** As {@link #lock(String, Option...)}, for a name of any bytes. */
@@ -210,7 +212,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#tryLock(String, Option...)}. */
   public CompletableFuture<Optional<FencedLock>> tryLock(String name, Option... options) {
-    return tryLock(Arguments.bytes(name), options);
+    return Call.orRefusal(() -> tryLock(Arguments.bytes(name), options));
   }
 
   /** As {@link #tryLock(String, Option...)}, for a name of any bytes. */
@@ -220,7 +222,7 @@ public final class AsyncMemDb {
 
   /** As {@link MemDb#claimPeriod(String, Duration, Option...)}. */
   public CompletableFuture<Boolean> claimPeriod(String name, Duration period, Option... options) {
-    return claimPeriod(Arguments.bytes(name), period, options);
+    return Call.orRefusal(() -> claimPeriod(Arguments.bytes(name), period, options));
   }
 
   /** As {@link #claimPeriod(String, Duration, Option...)}, for a name of any bytes. */

@@ -51,8 +51,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     for (Batch.Item item : items) {
       Place place = placeOf(item, routes.hashOf(item.key, false));
       int bytes = ITEM_FIXED_BYTES + item.key.length + (isWrite() ? item.value.length : 0);
-      boolean isUsual =
-          !place.isInDoubt && !place.isSealed && place.passed == Place.Passed.NO && place.line.lastInDoubt == null;
+      boolean isUsual = !place.isInDoubt && !place.isSealed && !place.isPassed;
       Link chosen = isUsual && bytes <= ITEMS_BYTES_MAX ? routes.pick(place.line.hash, skip()) : null;
       Link to = chosen == null ? null : operations.order.admit(place, chosen, false);
       if (to == null) {
@@ -64,7 +63,6 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
       Group group = groups.computeIfAbsent(to, absent -> new Group());
       if (!group.hasRoomFor(bytes)) send(to, group);
       operations.order.depart(place, to, 0);
-      place.isInFrame = true;
       group.items.add(item);
       group.bytes += bytes;
     }

@@ -87,8 +87,12 @@ abstract class Call<T> implements Receiver<T> {
 
   /** Makes the call. An exception for invalid arguments also goes into the future. */
   static <T> CompletableFuture<T> futureOf(Supplier<Call<T>> call) {
+    return orRefusal(() -> call.get().future());
+  }
+
+  static <T> CompletableFuture<T> orRefusal(Supplier<CompletableFuture<T>> call) {
     try {
-      return call.get().future();
+      return call.get();
     } catch (MemDbException refusal) {
       return CompletableFuture.failedFuture(refusal);
     }

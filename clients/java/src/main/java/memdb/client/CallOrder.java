@@ -1,7 +1,6 @@
 package memdb.client;
 
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,8 +34,6 @@ final class CallOrder {
     private int onTheirWay;
     /** Whether a call has come back while others are on their way. None leaves until all have ended or come back. */
     private boolean isDisturbed;
-    /** No later plain write than this is in doubt. */
-    Place lastInDoubt;
     /** The counter of the last plain write that was acknowledged. The later ones are stamped above it. */
     long acknowledgedCounter;
     /** What the last call has returned; null unless that was a read. */
@@ -96,7 +93,7 @@ final class CallOrder {
     // Nothing new follows a repeat.
     if (link == null || (ahead.isInDoubt && !call.isInDoubt)) return null;
     if (!call.mayFollow(ahead)) {
-      if (!isHurried || link != chosen) return null;
+      if (!isHurried || link != chosen || (call.kind == Place.Kind.WRITE && ahead.kind == call.kind)) return null;
       for (Place place = ahead; place != null && !place.isSealed; place = place.earlier) place.isSealed = true;
     }
     // A write that followed would keep a busy key at the former node for ever.
@@ -127,48 +124,30 @@ final class CallOrder {
   void comeBack(Place call) {
     if (call.link == null) return;
     call.moveTo(Place.Stage.IN_CLIENT, null);
-    call.isInFrame = false;
     Line line = call.line;
     line.isDisturbed = --line.onTheirWay != 0;
     if (!line.isDisturbed) wake(line.first);
   }
 
-  /** Notes that an attempt may have been applied, although the call goes on. */
-  void doubt(Place call) {
-    call.isInDoubt = true;
-    Line line = call.line;
-    if (line == null || call.kind != Place.Kind.WRITE) return;
-    if (line.lastInDoubt == null || call.number > line.lastInDoubt.number) line.lastInDoubt = call;
-  }
-
-  /** The latest write in doubt to the key of this plain one, if it is a later one. Only that may be repeated. */
-  Place successorOf(Place write) {
-    for (Place other = write.line.lastInDoubt; other != null && other.number > write.number; other = other.earlier) {
-      if (other.isInDoubt && other.kind == Place.Kind.WRITE && Arrays.equals(other.key, write.key)) return other;
-    }
-    return null;
-  }
-
   /**
-   * The sequence of the latest serial write that has left behind this call. Without one, a follower names its
-   * {@code own}, so that a node which forwards it leaves the repeats to this client. Otherwise it is 0.
+   * The sequence of the latest serial write that has left behind this call. Without one, a write that is not alone
+   * names its {@code own}, so that its key keeps its result and no node repeats it. Otherwise it is 0.
    */
   long followedUpTo(Place call, long own) {
     if (call.line != null && call.line.lastSerialNumber > call.number) return call.line.lastSerialSequence;
-    return call.kind == Place.Kind.SERIAL && !call.isFirst() ? own : 0;
+    return call.kind == Place.Kind.SERIAL && (!call.isFirst() || call.later != null) ? own : 0;
   }
 
   /** Takes a call out of its line. */
   void end(Place call, Effect effect) {
     Line line = call.line;
     if (line == null) return;
-    if (effect != Effect.NONE) markPassed(call, effect == Effect.APPLIED);
+    if (effect != Effect.NONE) markPassed(call);
     Place later = call.later;
     if (call.earlier == null) line.first = later;
     else call.earlier.later = later;
     if (later == null) line.last = call.earlier;
     else later.earlier = call.earlier;
-    if (line.lastInDoubt == call) line.lastInDoubt = call.earlier;
     if (call.link != null && --line.onTheirWay == 0) line.isDisturbed = false;
     call.line = null;
     call.earlier = null;
@@ -217,16 +196,8 @@ final class CallOrder {
     });
   }
 
-  private static void markPassed(Place later, boolean isApplied) {
-    boolean isPlain = later.kind == Place.Kind.WRITE;
-    if (!isPlain && later.kind != Place.Kind.SERIAL) return;
-    for (Place place = later.earlier; place != null; place = place.earlier) {
-      if (place.passed == Place.Passed.OVERWRITTEN) return;
-      if (isPlain && !Arrays.equals(place.key, later.key)) continue;
-      boolean hides = isPlain && isApplied && place.level <= later.level;
-      if (!hides && place.passed == Place.Passed.PASSED) return;
-      place.passedAbove = later.floor;
-      place.passed = hides ? Place.Passed.OVERWRITTEN : Place.Passed.PASSED;
-    }
+  private static void markPassed(Place later) {
+    if (later.kind != Place.Kind.WRITE && later.kind != Place.Kind.SERIAL) return;
+    for (Place place = later.earlier; place != null && !place.isPassed; place = place.earlier) place.isPassed = true;
   }
 }

@@ -88,11 +88,11 @@ final class Calls {
   }
 
   Call<List<KeyResult<Void>>> setMany(Map<String, String> entries, Option[] options) {
-    return setMany(Arguments.given("map of entries", entries).entrySet(), Arguments::bytes, options);
+    return setMany(Arguments.given("map of entries", entries).entrySet(), Elements.TEXT, options);
   }
 
   Call<List<KeyResult<Void>>> setManyBytes(Collection<Map.Entry<byte[], byte[]>> entries, Option[] options) {
-    return setMany(Arguments.given("collection of entries", entries), byte[]::clone, options);
+    return setMany(Arguments.given("collection of entries", entries), Elements.BYTES, options);
   }
 
   <K> DeleteMany deleteMany(Collection<K> keys, Function<K, byte[]> toBytes, Option[] options) {
@@ -223,11 +223,12 @@ final class Calls {
   }
 
   private <K> Call<List<KeyResult<Void>>> setMany(
-      Collection<Map.Entry<K, K>> entries, Function<K, byte[]> copy, Option[] options) {
+      Collection<Map.Entry<K, K>> entries, Elements<K> elements, Option[] options) {
     List<Batch.Item> items = new ArrayList<>();
     for (Map.Entry<K, K> entry : entries) {
-      byte[] key = copy.apply(Arguments.given("key", Arguments.given("entry", entry).getKey()));
-      items.add(new Batch.Item(settings.prefix().stored(key), copy.apply(Arguments.given("value", entry.getValue()))));
+      byte[] key = elements.name().apply(Arguments.given("key", Arguments.given("entry", entry).getKey()));
+      byte[] value = elements.value().apply(Arguments.given("value", entry.getValue()));
+      items.add(new Batch.Item(settings.prefix().stored(key), value));
     }
     Choices choices = new Choices("setMany", Choices.CONSISTENCY_AND_TTL, options);
     return new Batch<>(engine, true, items, choices, value -> null);

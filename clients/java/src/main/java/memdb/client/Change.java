@@ -51,7 +51,7 @@ public final class Change {
 
   /** The key gets this value, which does not expire unless the change says so. */
   public static Change set(String value) {
-    return set(Arguments.bytes(value));
+    return set(Arguments.valueBytes(value));
   }
 
   /** As {@link #set(String)}, with bytes. */
@@ -61,7 +61,7 @@ public final class Change {
 
   /** Appends {@code tail} to the value; an absent value counts as empty. */
   public static Change append(String tail) {
-    return append(Arguments.bytes(tail));
+    return append(Arguments.valueBytes(tail));
   }
 
   /** As {@link #append(String)}, with bytes. */
@@ -95,7 +95,7 @@ public final class Change {
 
   /** The change is made only if the key has this value. */
   public Change ifValue(String value) {
-    return ifValue(Arguments.bytes(value));
+    return ifValue(Arguments.comparedBytes(value));
   }
 
   /** As {@link #ifValue(String)}, with bytes. */
@@ -105,7 +105,7 @@ public final class Change {
 
   /** The change is made only if the key does not have this value. */
   public Change ifNotValue(String value) {
-    return ifNotValue(Arguments.bytes(value));
+    return ifNotValue(Arguments.comparedBytes(value));
   }
 
   /** As {@link #ifNotValue(String)}, with bytes. */

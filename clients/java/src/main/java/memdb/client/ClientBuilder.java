@@ -18,6 +18,7 @@ public final class ClientBuilder {
   private int maxInFlight = 4096;
   private int maxQueued = 262_144;
   private boolean repeatWrites = true;
+  private boolean waitForMajority = true;
   private long silentAfterMs = 60;
   private SSLContext sslContext;
   private String serverName;
@@ -102,6 +103,15 @@ public final class ClientBuilder {
   }
 
   /**
+   * Whether a call whose key has no majority is retried until its timeout, as it is by default. With false it fails with
+   * {@link ErrorCode#UNAVAILABLE} once each replica has refused it twice, which suits a health check.
+   */
+  public ClientBuilder waitForMajority(boolean waits) {
+    waitForMajority = waits;
+    return this;
+  }
+
+  /**
    * After how long the client leaves a node that owes an answer and says nothing, from 6 ms to a minute. The default is
    * 60 ms. Raise it for machines that pause.
    */
@@ -152,6 +162,7 @@ public final class ClientBuilder {
     Tls tls = isTls ? new Tls(sslContext == null ? url.caFile : null, sslContext, serverName) : null;
     return new Engine(new Settings(
         url.seeds, url.keyId, url.secret, tls, timeoutMs, connectTimeoutMs, consistency, zone, token, maxInFlight,
-        maxQueued, listener, new KeyPrefix(Arguments.bytes(keyPrefix)), repeatWrites, silentAfterMs, nanoseconds));
+        maxQueued, listener, new KeyPrefix(Arguments.bytes(keyPrefix)), repeatWrites, waitForMajority, silentAfterMs,
+        nanoseconds));
   }
 }

@@ -52,8 +52,23 @@ final class Command<T> {
     return word(Double.toString(score));
   }
 
+  /** A field or a member. */
   Command<T> element(T element) {
-    words.add(Arguments.value(elements.encode().apply(Arguments.given("element", element))));
+    return element(element, elements.name());
+  }
+
+  Command<T> element(T element, Function<T, byte[]> encode) {
+    words.add(Arguments.value(encode.apply(Arguments.given("element", element))));
+    return this;
+  }
+
+  /** An element of a list, or the value of a field. */
+  Command<T> value(T value) {
+    return element(value, elements.value());
+  }
+
+  Command<T> values(Collection<T> many) {
+    Arguments.given("collection of elements", many).forEach(this::value);
     return this;
   }
 

@@ -12,8 +12,6 @@ final class EarlierAttempts {
   final long leftAtWallMs;
   /** The term of the next repeat. */
   long since = Terms.NONE;
-  /** Whether the write stands for earlier writes to its key, whose late copies only a repeat shuts out. */
-  boolean coversOthers;
   /** Set once it makes no further attempt: the error with which it fails, unless an earlier attempt says otherwise. */
   MemDbException error;
   /** Whether a round has refused a repeat. No attempt can change the key after that. */
@@ -49,7 +47,7 @@ final class EarlierAttempts {
 
   /** The outcome of the write while no repeat is on its way. */
   Result result() {
-    boolean canApplyAgain = !isFenced && (open != 0 || isLost || coversOthers);
+    boolean canApplyAgain = !isFenced && (open != 0 || isLost);
     if (isApplied && !canApplyAgain) return Result.APPLIED;
     if (open != 0 && (isFenced || !isLost)) return Result.OPEN;
     return isLost || isApplied ? Result.UNKNOWN : Result.NOT_APPLIED;

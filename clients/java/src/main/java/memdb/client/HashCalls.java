@@ -35,17 +35,17 @@ final class HashCalls<T> extends CollectionCalls<T> {
   }
 
   Call<Boolean> set(T field, T value, Option[] options) {
-    return execute(command("hset").element(field).element(value), Resp::bool, options);
+    return execute(command("hset").element(field).value(value), Resp::bool, options);
   }
 
   Call<Long> setMany(Map<T, T> entries, Option[] options) {
     Command<T> command = command("hset");
-    Arguments.given("map of entries", entries).forEach((field, value) -> command.element(field).element(value));
+    Arguments.given("map of entries", entries).forEach((field, value) -> command.element(field).value(value));
     return executeUnlessEmpty(command, options);
   }
 
   Call<Boolean> setIfAbsent(T field, T value, Option[] options) {
-    return execute(command("hsetnx").element(field).element(value), Resp::bool, options);
+    return execute(command("hsetnx").element(field).value(value), Resp::bool, options);
   }
 
   Call<Long> increment(T field, long amount, Option[] options) {

@@ -11,19 +11,19 @@ final class ListCalls<T> extends CollectionCalls<T> {
   }
 
   Call<Long> pushFirst(T element, Option[] options) {
-    return execute(command("lpush").element(element), Resp::integer, options);
+    return execute(command("lpush").value(element), Resp::integer, options);
   }
 
   Call<Long> pushLast(T element, Option[] options) {
-    return execute(command("rpush").element(element), Resp::integer, options);
+    return execute(command("rpush").value(element), Resp::integer, options);
   }
 
   Call<Long> pushFirstMany(Collection<T> many, Option[] options) {
-    return push(command("lpush").elements(many), options);
+    return push(command("lpush").values(many), options);
   }
 
   Call<Long> pushLastMany(Collection<T> many, Option[] options) {
-    return push(command("rpush").elements(many), options);
+    return push(command("rpush").values(many), options);
   }
 
   Call<Optional<T>> popFirst(Option[] options) {
@@ -47,7 +47,7 @@ final class ListCalls<T> extends CollectionCalls<T> {
   }
 
   Call<Void> set(long index, T element, Option[] options) {
-    return execute(command("lset").add(index).element(element), Resp::status, options);
+    return execute(command("lset").add(index).value(element), Resp::status, options);
   }
 
   Call<List<T>> range(long first, long last, Option[] options) {
@@ -59,7 +59,7 @@ final class ListCalls<T> extends CollectionCalls<T> {
   }
 
   Call<Long> delete(T element, Option[] options) {
-    return execute(command("lrem").add(0).element(element), Resp::integer, options);
+    return execute(command("lrem").add(0).element(element, elements.compared()), Resp::integer, options);
   }
 
   Cursor<T> scan(Option[] options) {

@@ -18,8 +18,8 @@ import java.util.Optional;
  * }</pre>
  *
  * <p>Every failure is a {@link MemDbException}, whose outcome says what became of the operation. The client retries
- * within the time limit, and only where that is safe: a plain write that was sent is sent again only if it was answered
- * as not applied. A serial operation may be sent several times under one id, and has its effect once.
+ * within the time limit, and only where that is safe: a write may be sent several times, and has its effect once. A call
+ * whose key has no majority waits for one until its time limit.
  *
  * <p>An interrupt ends a call with {@link ErrorCode#ABORTED}, and the interrupt flag stays set. Arrays that are
  * passed are copied before the call begins. Every call that asks a node takes {@link Option#timeout}.
@@ -109,7 +109,7 @@ public final class MemDb implements AutoCloseable {
    * A failure of unknown outcome means that the value may have been stored, or may yet be.
    */
   public void set(String key, String value, Option... options) {
-    set(Arguments.bytes(key), Arguments.bytes(value), options);
+    set(Arguments.bytes(key), Arguments.valueBytes(value), options);
   }
 
   /** As {@link #set(String, String, Option...)}, for a value of any bytes. */
@@ -141,7 +141,7 @@ public final class MemDb implements AutoCloseable {
    * @return whether the key was changed; a comparison that fails is no failure
    */
   public boolean cas(String key, String expected, String next, Option... options) {
-    return cas(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+    return cas(Arguments.bytes(key), Arguments.comparedBytes(expected), Arguments.valueBytes(next), options);
   }
 
   /** As {@link #cas(String, String, String, Option...)}, with bytes. */
@@ -151,7 +151,7 @@ public final class MemDb implements AutoCloseable {
 
   /** As {@link #cas(String, String, String, Option...)}, and returns what the key held instead, and its stamp. */
   public CasResult compareAndSet(String key, String expected, String next, Option... options) {
-    return compareAndSet(Arguments.bytes(key), Arguments.bytes(expected), Arguments.bytes(next), options);
+    return compareAndSet(Arguments.bytes(key), Arguments.comparedBytes(expected), Arguments.valueBytes(next), options);
   }
 
   /** As {@link #compareAndSet(String, String, String, Option...)}, with bytes. */

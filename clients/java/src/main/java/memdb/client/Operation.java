@@ -4,7 +4,7 @@ import java.util.List;
 
 /** One operation between its start and its end. The dispatcher moves it; a subclass knows its keys and its caller. */
 abstract class Operation<T> {
-  /** One is WAITING for earlier calls on its key, for its own earlier attempts, or for a write that it ends with. */
+  /** One is WAITING for earlier calls on its key, for its own earlier attempts, or for a write that covers it. */
   enum State { NEW, QUEUED, SENT, BACKING_OFF, WAITING }
 
   /**

@@ -1,6 +1,7 @@
 package memdb.client;
 
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /** The queues of waiting operations, and the cleanup when one ends. The dispatcher decides on routes and retries. */
@@ -73,16 +74,24 @@ final class Operations {
     operation.timer.at(Math.min(operation.deadlineMs, passesAtMs));
   }
 
-  /** Lets a plain write end with a later one to its key, whose next attempt goes above the bounds of both. */
-  void endWith(Operation<?> write, Place place, Place later) {
-    order.end(place, CallOrder.Effect.NONE);
+  /**
+   * Lets the next plain write to its key be sent in the stead of this one, which then takes effect just before that. So a
+   * burst on one key takes two requests. Returns false if there is none, or if that could fail for reasons of its own.
+   */
+  boolean cover(SingleOperation<?> write) {
+    Place place = write.place;
+    Place next = place.later;
+    if (next == null || next.kind != Place.Kind.WRITE || next.waiting == null || place.isInDoubt) return false;
+    if (next.level != place.level || next.waiting.deadlineMs < write.deadlineMs) return false;
+    if (!Arrays.equals(next.key, place.key)) return false;
+    List<SingleOperation<?>> covered = place.covered == null ? new ArrayList<>() : place.covered;
+    covered.add(write);
+    if (next.covered != null) covered.addAll(next.covered);
+    next.covered = covered;
+    place.covered = null;
     write.state = Operation.State.WAITING;
-    later.floor = Math.max(later.floor, place.floor);
-    later.attempts.coversOthers = true;
-    if (later.overwritten == null) later.overwritten = new ArrayList<>();
-    if (place.overwritten != null) later.overwritten.addAll(place.overwritten);
-    later.overwritten.add(write);
-    place.overwritten = null;
+    order.end(place, CallOrder.Effect.NONE);
+    return true;
   }
 
   /**
@@ -92,26 +101,41 @@ final class Operations {
   LateReply giveUp(Operation<?> write) {
     List<Place> places = write.places();
     for (Place place : places) {
-      order.doubt(place);
+      place.isInDoubt = true;
       place.floor = Math.max(place.floor, write.terms.bound());
       long below = Math.max(write.sentAtCounter, place.line == null ? 0 : place.line.acknowledgedCounter);
       if (place.attempts == null) place.attempts = new EarlierAttempts(write.sentAtWallMs);
-      place.attempts.coversOthers |= place.overwritten != null;
       place.attempts.add(below);
     }
     return new LateReply(order, places);
   }
 
-  /** Takes a call out of its line, and ends the earlier writes that end with it. Both arguments may be null. */
+  /** Takes a call out of its line, and ends the writes that it has covered. Both arguments may be null. */
   void endPlace(Place place, MemDbException error) {
     if (place == null) return;
+    List<SingleOperation<?>> covered = place.covered == null ? List.of() : place.covered;
+    place.covered = null;
+    if (error != null && !covered.isEmpty() && uncover(covered, place, error)) covered = List.of();
     order.end(place, CallOrder.Effect.of(error));
-    if (place.overwritten == null) return;
-    for (Operation<?> write : place.overwritten) {
+    for (SingleOperation<?> write : covered) {
       if (write.isRetired) continue;
-      if (error == null) ((SingleOperation<?>) write).succeed(null);
-      else fail(write, write.lastError);
+      if (error == null) write.succeed(null);
+      else fail(write, error.outcome() == Outcome.UNKNOWN ? Failures.notApplied(error) : error);
     }
+  }
+
+  /** Has the last covered write take its place again, if the error may concern only the write that was sent for it. */
+  private boolean uncover(List<SingleOperation<?>> covered, Place sent, MemDbException error) {
+    boolean isRefusal = error.outcome() == Outcome.NOT_APPLIED && (!error.isRetryable() || error.isAtLastingLimit());
+    covered.removeIf(write -> write.isRetired);
+    if (covered.isEmpty() || sent.line == null || sent.isSealed) return false;
+    if (!isRefusal && error.code() != ErrorCode.ABORTED) return false;
+    SingleOperation<?> last = covered.remove(covered.size() - 1);
+    order.comeBack(sent);
+    order.inPlaceOf(sent, () -> last.place = enterWrite(sent.key, sent.line.hash, sent.level));
+    last.place.covered = covered;
+    awaitTurn(last, last.place);
+    return true;
   }
 
   void sendOrQueue(Operation<?> operation, Link link) {

@@ -10,9 +10,6 @@ final class Place {
    */
   enum Kind { READ, WRITE, SERIAL, COMMUTING, ALONE }
 
-  /** Whether a later write may have taken effect. OVERWRITTEN: a plain one has, on at least as many replicas. */
-  enum Passed { NO, PASSED, OVERWRITTEN }
-
   /**
    * Where a call is: IN_CLIENT and ON_LINK lead to each other, and ON_LINK to STRANDED and on to IN_CLIENT. ENDED is
    * final. When a call gets ON_LINK, so is the call before it, and the call behind it is not. A STRANDED one cannot be
@@ -43,21 +40,18 @@ final class Place {
   Runnable heldAnswer;
   /** Whether a write that could not wait has followed it, so that it must never be sent again. */
   boolean isSealed;
-  /** Whether it has left in the frame of a batch. */
-  boolean isInFrame;
   /** Of a serial write that has left: the sequence of its id. */
   long sequence;
-  Passed passed = Passed.NO;
+  /** Whether a later write may have taken effect. */
+  boolean isPassed;
   /** The rest is for plain writes. {@code floor} is one of the {@link Terms} of the next attempt. */
   byte[] key;
   int level;
   long floor;
   /** Null unless it is in doubt. */
   EarlierAttempts attempts;
-  /** The floor of the write that has overwritten it. */
-  long passedAbove;
-  /** The earlier writes that end with this one; null if there are none. */
-  List<Operation<?>> overwritten;
+  /** The earlier writes that it is sent in the stead of, in their order; null if there are none. */
+  List<SingleOperation<?>> covered;
 
   Place(Kind kind, long number) {
     this.kind = kind;
@@ -132,10 +126,10 @@ final class Place {
 
   /**
    * Whether this call may go behind another on its connection. A write cannot follow a read, which would see it if it
-   * were repeated. It cannot follow a write of the other kind, since a repeat could not be kept from passing it. Nor
-   * can it follow a batch, whose reply may tell only later that the key was given up.
+   * were repeated. It cannot follow a write of the other kind, since a repeat could not be kept from passing it. A plain
+   * write follows nothing: after a lost connection, its repeat could not tell the write before it from a rival's.
    */
   boolean mayFollow(Place ahead) {
-    return kind == Kind.READ || (kind == ahead.kind && kind != Kind.ALONE && !ahead.isInFrame);
+    return kind == Kind.READ || (kind == ahead.kind && kind != Kind.ALONE && kind != Kind.WRITE);
   }
 }

@@ -8,8 +8,8 @@ final class Retry {
   static final double NEVER = -1;
   private static final int FIRST_MS = 4;
   private static final int MAX_MS = 200;
-  /** Passes through all replicas after which "unavailable" is reported, rather than waiting for the deadline. */
-  private static final int UNAVAILABLE_ROUNDS = 2;
+  /** A call that does not wait for a majority fails after this many passes over the replicas. A watch retries by itself. */
+  private static final int IMPATIENT_PASSES = 2;
   /** A refused write is not sent again in this last part of its time, or in the last eighth if that is less. */
   private static final double LAST_ANSWER_MS = 200;
   private static final double LAST_ANSWER_SHARE = 0.125;
@@ -34,15 +34,19 @@ final class Retry {
   }
 
   static double lastRetryAtMs(Operation<?> operation) {
-    double marginMs = operation.kind.acts() ? Math.min(LAST_ANSWER_MS, operation.timeoutMs * LAST_ANSWER_SHARE) : 0;
-    return operation.deadlineMs - marginMs;
+    return operation.deadlineMs - (operation.kind.acts() ? lastAnswerMs(operation.timeoutMs) : 0);
+  }
+
+  static double lastAnswerMs(long timeoutMs) {
+    return Math.min(LAST_ANSWER_MS, timeoutMs * LAST_ANSWER_SHARE);
   }
 
   /** The delay before the next attempt after this refusal, or NEVER. */
   static double delayMs(Operation<?> operation, MemDbException error, int replicas) {
     int attempts = operation.attempts + 1;
     if (!mayRepeat(operation, error)) return NEVER;
-    if (error.code() == ErrorCode.UNAVAILABLE && attempts >= replicas * UNAVAILABLE_ROUNDS) return NEVER;
+    boolean isPatient = operation.engine.settings.waitForMajority() && operation.kind != Request.Kind.HELD;
+    if (error.code() == ErrorCode.UNAVAILABLE && !isPatient && attempts >= replicas * IMPATIENT_PASSES) return NEVER;
     // Only this node refuses, and another replica has not been asked yet.
     boolean isElsewhere = error.code() == ErrorCode.SHUTTING_DOWN || error.code() == ErrorCode.NOT_REPLICA;
     return isElsewhere && attempts < replicas ? 0 : backoffMs(operation.attempts);

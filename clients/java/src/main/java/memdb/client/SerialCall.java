@@ -10,17 +10,15 @@ import java.util.List;
  * replica.
  *
  * <p>Invariant: <b>once a retry was sent, the first attempt's result counts only if it was applied, or if the key
- * has cancelled the call</b>. Nodes do not remember that a first attempt failed, so the retry could take effect after
+ * has cancelled the call</b>. A key need not remember that a first attempt failed, so the retry could take effect after
  * the failure was reported to the caller.
  */
 final class SerialCall<T> extends Call<T> {
   /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
   private static final double HEDGE_PART = 0.4;
   private static final double HEDGE_MS_MIN = 100;
-  /**
-   * How often an operation gets a new id because the key has forgotten all ids of that age. Each costs a round trip.
-   */
-  private static final int FRESH_IDS_MAX = 3;
+  /** So many ids that the key has forgotten give way to a new one without a back-off. */
+  private static final int PROMPT_IDS = 3;
 
   /** See {@link Operation#isUrgent}. */
   boolean isUrgent;
@@ -45,6 +43,7 @@ final class SerialCall<T> extends Call<T> {
   /** The id is sent only in this era, because a new cluster would not recognize a retry. */
   private int era;
   private int freshIds;
+  private boolean needsId;
   /** Why it is sent anew, although no attempt had an effect. It fails with that if a later write passes it meanwhile. */
   private MemDbException staleness;
   /** An earlier attempt may have been applied. */
@@ -62,7 +61,10 @@ final class SerialCall<T> extends Call<T> {
     super(engine);
     this.request = request;
     this.timeoutMs = timeoutMs;
-    pause = engine.loop.timer(this::sendCopy);
+    pause = engine.loop.timer(() -> {
+      if (needsId) sendWithNewId();
+      else sendCopy();
+    });
     hedge = engine.loop.timer(this::hedgeIfDue);
   }
 
@@ -138,7 +140,7 @@ final class SerialCall<T> extends Call<T> {
 
   private void markRepeated() {
     isRepeated = true;
-    if (place != null) engine.dispatcher.operations.order.doubt(place);
+    if (place != null) place.isInDoubt = true;
   }
 
   private double leftMs() {
@@ -146,6 +148,8 @@ final class SerialCall<T> extends Call<T> {
   }
 
   private void sendWithNewId() {
+    if (needsId) answered.end(sequence, false);
+    needsId = false;
     era = engine.session.era;
     id = engine.session.nextOperationId();
     sequence = engine.session.counter;
@@ -201,7 +205,7 @@ final class SerialCall<T> extends Call<T> {
       failIfAlone();
       return;
     }
-    // The key does not remember this answer, so it could not keep the earlier write from passing it.
+    // The key may not remember this answer, so it could not keep the earlier write from passing it.
     boolean isEarly = place != null && place.isBehindWrite() && place.earlier.isInDoubt;
     if (isEarly && !isRepeated && !answer.isApplied()) {
       staleness = Failures.followed(null);
@@ -210,13 +214,15 @@ final class SerialCall<T> extends Call<T> {
       return;
     }
     finish(CallOrder.Effect.APPLIED);
-    answer.deliverTo(this);
+    // In cluster format 9 the answer to a failed retry is computed from the value that the key has by then.
+    (answer.isApplied() || firstAnswer == null ? answer : firstAnswer).deliverTo(this);
   }
 
   private void onFailure(MemDbException error, boolean isOvertaken) {
     boolean isStale = error.code() == ErrorCode.OPERATION_FORGOTTEN || era != engine.session.era;
-    // A repeated add that overflows is remembered as refused, so no other attempt can succeed.
-    if (error.code() == ErrorCode.COUNTER_OVERFLOW && !isOvertaken) failWithId(error, true);
+    // A key remembers that it has refused a retry for one of these, so no other attempt can succeed.
+    boolean isEvaluated = error.code() == ErrorCode.COUNTER_OVERFLOW || error.code() == ErrorCode.NO_NUMBER;
+    if (isEvaluated && !isOvertaken) failWithId(error, true);
     else if (error.code() == ErrorCode.ABORTED && !isCancelled) onCancelled(error);
     else if (isOvertaken || failure != null) failIfAlone();
     else if (isStale && error.outcome() == Outcome.NOT_APPLIED && !isRepeated) renewId(error);
@@ -239,14 +245,17 @@ final class SerialCall<T> extends Call<T> {
 
   /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
   private void renewId(MemDbException error) {
-    if (leftMs() < 1 || (place != null && place.passed != Place.Passed.NO) || ++freshIds > FRESH_IDS_MAX) {
+    double pauseMs = ++freshIds <= PROMPT_IDS ? 0 : Retry.backoffMs(freshIds - PROMPT_IDS);
+    if (leftMs() < pauseMs + Math.max(1, Retry.lastAnswerMs(timeoutMs)) || (place != null && place.isPassed)) {
       finish(CallOrder.Effect.NONE);
       fail(error);
       return;
     }
-    answered.end(sequence, false);
     staleness = error;
-    sendWithNewId();
+    needsId = true;
+    hedge.stop();
+    if (pauseMs == 0) sendWithNewId();
+    else pause.after(pauseMs);
   }
 
   private void replace(MemDbException error) {

@@ -10,4 +10,5 @@ import java.util.function.LongSupplier;
 record Settings(
     List<Address> seeds, String keyId, byte[] secret, Tls tls, long timeoutMs, long connectTimeoutMs,
     Consistency consistency, String zone, long token, int maxInFlight, int maxQueued, ClusterListener listener,
-    KeyPrefix prefix, boolean repeatWrites, long silentAfterMs, LongSupplier nanoseconds) {}
+    KeyPrefix prefix, boolean repeatWrites, boolean waitForMajority, long silentAfterMs,
+    LongSupplier nanoseconds) {}

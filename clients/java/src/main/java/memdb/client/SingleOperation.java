@@ -35,12 +35,16 @@ final class SingleOperation<T> extends Operation<T> {
     if (kind == Request.Kind.SERIAL && !target.isCounter()) operations.sharedReads.noteSerialWrite(hash);
     if (role == Role.MAIN && !isUrgent && !makesNoMoreAttempts()) enter(target);
     Place inLine = caller == null ? place : caller.place;
-    // Nor may a sealed write count as overwritten, since a read may have missed it.
     if (inLine != null && inLine.isSealed) {
       operations.fail(this, Failures.followed(lastError));
       return;
     }
-    if (place != null && lastError != null && endIfFollowed()) return;
+    // The key of a serial write that is in doubt tells whether a later one has passed it.
+    if (place != null && place.isPassed && lastError != null && place.kind == Place.Kind.SERIAL && !place.isInDoubt) {
+      operations.fail(this, lastError);
+      return;
+    }
+    if (isWrite() && place != null && operations.cover(this)) return;
     if (place != null && place.attempts != null && !needsAttempt(place.attempts)) return;
     // A hedge has no place of its own, but must not pass the later writes either.
     if (caller != null && caller.place != null) {
@@ -112,19 +116,6 @@ final class SingleOperation<T> extends Operation<T> {
     return false;
   }
 
-  /** Keeps a write that is tried again from passing a later one that may have been applied. True if there is one. */
-  private boolean endIfFollowed() {
-    if (place.kind == Place.Kind.SERIAL && (place.passed == Place.Passed.NO || place.isInDoubt)) return false;
-    if (place.kind != Place.Kind.SERIAL && place.kind != Place.Kind.WRITE) return false;
-    Place later = isWrite() ? operations.order.successorOf(place) : null;
-    // A late copy of a write in doubt could hide one that is not stamped above its bound.
-    if (place.passed == Place.Passed.OVERWRITTEN && place.floor <= place.passedAbove) succeed(null);
-    else if (later != null && later.level >= place.level) operations.endWith(this, place, later);
-    else if (later != null || place.passed != Place.Passed.NO) operations.fail(this, lastError);
-    else return false;
-    return true;
-  }
-
   @Override
   void beforeAnswer(Frame reply) {
     version = place != null && place.isOverlappingRead() ? ReadVersion.of(reply) : null;
@@ -156,7 +147,7 @@ final class SingleOperation<T> extends Operation<T> {
     else engine.dispatcher.dispatch(this);
   }
 
-  /** A plain write has no answer, so null serves for one that has been overwritten. */
+  /** A plain write has no answer, so null serves for one that was covered. */
   void succeed(T answer) {
     if (isCounted) engine.counts.succeeded++;
     operations.retire(this);

@@ -2,10 +2,13 @@ package memdb.client;
 
 import static memdb.client.Checks.failure;
 import static memdb.client.Checks.refusal;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
@@ -28,6 +31,21 @@ class ArgumentsTest extends WithFakeNodes {
     bad("The key is null", () -> db.getMany(Arrays.asList("k", null)));
     bad("The prefix is null", () -> db.keys(null));
     failure(ErrorCode.KEY_EMPTY, Outcome.NOT_APPLIED, async.delete(""));
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void twoNamesNeverBecomeOne() {
+    String cut = "a\ud83d";
+    for (Executable call : List.<Executable>of(() -> db.get(cut), () -> db.counter(cut), () -> db.setOf("s").add(cut),
+        () -> db.hash("h").set(cut, "v"), () -> db.setMany(Map.of(cut, "v")), () -> db.lock(cut), () -> db.keys(cut))) {
+      bad("half of a surrogate pair", call);
+    }
+    failure(ErrorCode.BAD_REQUEST, Outcome.NOT_APPLIED, async.set(cut, "v"));
+    async.set("\ud83d\ude00", cut);
+    FakeNode.Asked write = asked(1);
+    assertEquals("\ud83d\ude00=a?", write.entry());
+    write.confirm();
     assertNothingMoreIsSent();
   }
 

@@ -6,17 +6,20 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * Calls the operations of test/system/conformance/cases.txt for test/system/java/java-caller.ts. A line that it reads has a number,
- * and either an operation with its key, URL, count of nodes and time limit, or the word "close".
+ * and either an operation with its key, URL, count of nodes, time limit, the setting that is off and the wait for a silent node, or the word "close".
  */
 final class ConformanceCaller {
   private static final Map<String, MemDb> CLIENTS = new ConcurrentHashMap<>();
@@ -26,7 +29,7 @@ final class ConformanceCaller {
   public static void main(String[] arguments) throws IOException {
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String line = input.readLine(); line != null; line = input.readLine()) {
-      String[] words = line.split("\t");
+      String[] words = line.split("\t", -1);
       Checks.beside(() -> answer(words))
           .whenComplete((answer, crash) -> System.out.println(words[0] + "\t" + (crash == null ? answer : crash)));
     }
@@ -38,11 +41,30 @@ final class ConformanceCaller {
       return "closed";
     }
     Duration timeout = Duration.ofMillis(Long.parseLong(words[5]));
-    MemDb db = MemDb.builder(words[3]).repeatWrites(false).timeout(timeout)
-        .connectTimeout(Checks.PATIENCE).connect();
+    MemDb db = MemDb.builder(words[3]).timeout(timeout).connectTimeout(Checks.PATIENCE)
+        .silentAfter(Duration.ofMillis(Long.parseLong(words[7])))
+        .repeatWrites(!words[6].equals("repeatWrites")).waitForMajority(!words[6].equals("waitForMajority")).connect();
     CLIENTS.put(words[0], db);
     Checks.until("all nodes are connected", () -> db.statistics().connections() == Integer.parseInt(words[4]));
-    return told(() -> call(db, words[1], words[2]));
+    if (!words[1].contains("+")) return told(() -> call(db, words[1], words[2]));
+    List<CompletableFuture<String>> calls = new ArrayList<>();
+    for (String operation : words[1].split("\\+")) {
+      calls.add(begin(db.async(), operation, words[2], Integer.toString(calls.size() + 1))
+          .handle((result, error) -> error == null ? Objects.toString(result, "done") : error.toString()));
+    }
+    return calls.stream().map(Checks::result).collect(Collectors.joining(", "));
+  }
+
+  private static CompletableFuture<?> begin(AsyncMemDb db, String operation, String key, String value) {
+    return switch (operation) {
+      case "get" -> db.get(key).thenApply(Optional::orElseThrow);
+      case "contains" -> db.contains(key);
+      case "set" -> db.set(key, value);
+      case "delete" -> db.delete(key);
+      case "cas" -> db.cas(key, "old", "new");
+      case "serial-add" -> db.counter(key).add(1);
+      default -> throw new IllegalArgumentException("there is no overlapping operation " + operation);
+    };
   }
 
   private static Object call(MemDb db, String operation, String key) {
@@ -52,10 +74,6 @@ final class ConformanceCaller {
       case "quorum-get" -> db.quorumGet(key).await().mostUpToDate();
       case "set" -> done(() -> db.set(key, "new"));
       case "delete" -> done(() -> db.delete(key));
-      case "set-twice" -> Stream.of(db.async().set(key, "1"), db.async().set(key, "2"))
-          .map(write ->
-              Checks.result(write.handle((done, error) -> error == null ? "done" : named((MemDbException) error))))
-          .collect(Collectors.joining(", "));
       case "get-many" -> db.getMany(List.of(key)).get(0).value().orElseThrow();
       case "set-many" -> done(db.setMany(Map.of(key, "new")).get(0)::value);
       case "add" -> done(() -> db.counter(key).addPlain(1));

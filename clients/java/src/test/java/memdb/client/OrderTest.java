@@ -27,14 +27,41 @@ class OrderTest extends WithFakeNodes {
   @Test
   void writesKeepTheirOrderWhileTheyWaitForRoom() {
     connect(3, builder -> builder.maxInFlight(2));
-    for (int at = 0; at < 20; at++) async.set("k", "" + at);
+    for (int at = 0; at < 20; at++) async.set("k" + at, "v");
     assertEquals(18, db.statistics().queued());
     for (int at = 0; at < 20; at++) {
       FakeNode.Asked write = asked(1);
-      assertEquals("k=" + at, write.entry());
+      assertEquals("k" + at + "=v", write.entry());
       write.confirm();
     }
     assertNothingMoreIsSent();
+  }
+
+  @Test
+  void ofTheWritesThatWaitForOneKeyOnlyTheLastIsSent() {
+    connect(3);
+    List<CompletableFuture<Void>> writes = IntStream.range(0, 20).mapToObj(at -> async.set("k", "" + at)).toList();
+    asked(1).confirm();
+    FakeNode.Asked last = asked(1);
+    assertEquals(List.of("k=19", false), List.of(last.entry(), writes.get(1).isDone()));
+    last.confirm();
+    writes.forEach(Checks::result);
+    assertNothingMoreIsSent();
+  }
+
+  @Test
+  void aWriteIsSentItselfIfTheOneThatStoodForItIsRefused() {
+    connect(3);
+    async.set("k", "1");
+    CompletableFuture<Void> small = async.set("k", "2");
+    CompletableFuture<Void> large = async.set("k", "large");
+    asked(1).confirm();
+    asked(1).refuse(ErrorCode.VALUE_TOO_LARGE, Outcome.NOT_APPLIED);
+    failure(ErrorCode.VALUE_TOO_LARGE, Outcome.NOT_APPLIED, large);
+    FakeNode.Asked again = asked(1);
+    assertEquals("k=2", again.entry());
+    again.confirm();
+    Checks.result(small);
   }
 
   @Test

@@ -60,57 +60,26 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
-  void onlyTheLastWriteToAKeyIsRepeatedAndItsReadFollowsIt() {
+  void aWriteIsRepeatedBeforeALaterOneLeaves() {
     connect();
     CompletableFuture<Void> first = async.set("k", "1");
-    CompletableFuture<Void> last = async.delete("k");
-    CompletableFuture<Optional<String>> read = async.get("k");
-    asked(1);
-    asked(1);
+    CompletableFuture<Void> last = async.set("k", "2");
     asked(1).drop();
-    FakeNode.Asked repeat = write(2, "k=", REPEAT);
-    assertEquals(Wire.DELETE, repeat.opcode());
-    assertFalse(first.isDone());
+    FakeNode.Asked repeat = write(2, "k=1", REPEAT);
+    assertEquals(1, db.statistics().queued());
     repeat.confirm();
-    asked(2).value("of another client");
-    result(CompletableFuture.allOf(first, last, read));
+    write(2, "k=2", FIRST).confirm();
+    result(CompletableFuture.allOf(first, last));
     assertNothingMoreIsSent();
   }
 
   @Test
   void aWriteDoesNotEndWithALaterOneThatNeedsFewerReplicas() {
     connect();
-    CompletableFuture<Void> first = async.set("k", "1");
-    CompletableFuture<Void> last = async.set("k", "2", Consistency.ONE);
-    asked(1);
-    asked(1).drop();
-    failure(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN, first);
-    write(2, "k=2", REPEAT).confirm();
-    result(last);
-  }
-
-  @Test
-  void aWriteInDoubtFailsIfALaterOneWasStampedBelowItsBound() {
-    connect();
-    CompletableFuture<Void> first = async.set("k", "1");
-    CompletableFuture<Void> last = async.set("k", "2");
-    asked(1).refuse(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN);
-    asked(1).confirm();
-    result(last);
-    passUntil("the first write ends", first::isDone);
-    failure(ErrorCode.CONNECTION_LOST, Outcome.UNKNOWN, first);
-    assertNothingMoreIsSent();
-  }
-
-  @Test
-  void aRepeatDoesNotTakeTheClientsOwnEarlierWriteForAChangeOfTheKey() {
-    connect();
-    CompletableFuture<Void> first = async.set("k", "1");
+    async.set("k", "1");
     async.set("k", "2");
-    asked(1).reply(0, new BodyWriter(Wire.STAMP_BYTES).u64(1234).u32(1).finish());
-    result(first);
-    asked(1).drop();
-    assertEquals(1234, asked(2).terms().since());
+    async.set("k", "3", Consistency.ONE);
+    for (int value = 1; value <= 3; value++) write(1, "k=" + value, FIRST).confirm();
   }
 
   @Test
