@@ -11,6 +11,7 @@ import {
   encodeKill,
   encodeLockWaiters,
   encodePromotionRequest,
+  encodeQueuesRequest,
   encodeRequest,
   encodeUsageRequest,
   isAtomicDatabase,
@@ -20,6 +21,8 @@ import {
   MemDbError,
   Opcode,
   ownCopy,
+  type QueuesReply,
+  type QueuesRequest,
   type ReportedConnection,
   type ScanPlace,
   type SlowRequestsReport,
@@ -177,6 +180,11 @@ export class Admin {
   /** The first locks with a prefix that a node stores. `clusterLocks` has those of all nodes, with their holders. */
   async locks(node: number, prefix: Uint8Array, options?: OperationOptions): Promise<LocksReport> {
     return this.#send(nodeRequest(node, Opcode.locks, Uint8Array.from(prefix), readJson<LocksReport>), options);
+  }
+
+  /** What a node knows of queues, by their stored names. `ClusterJobs` adds up all nodes. It needs no admin key. */
+  async queues(node: number, asked: QueuesRequest, options?: OperationOptions): Promise<QueuesReply> {
+    return this.#send(nodeRequest(node, Opcode.jobQueues, encodeQueuesRequest(asked), readJson<QueuesReply>), options);
   }
 
   /** For each holder of a ticket, the address from which a node has received it, or null. */

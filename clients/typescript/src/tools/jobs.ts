@@ -196,13 +196,7 @@ export class ClusterJobs {
 
   async #spacesOf(queue: string): Promise<string[]> {
     if (this.#space !== undefined) return [this.#prefix + this.#space];
-    return this.#noted(
-      await stoppedSpaces(
-        this.#client,
-        { prefix: this.#prefix, queue, reportsOf: (space) => this.#reportsOf(space) },
-        this.#call,
-      ),
-    ).spaces;
+    return this.#noted(await stoppedSpaces(this.#client, { prefix: this.#prefix, queue }, this.#call)).spaces;
   }
 
   async #reports(): Promise<QueueReport[]> {
@@ -210,7 +204,7 @@ export class ClusterJobs {
       throw new MemDbError('not-supported', 'Jobs need cluster format 10, which begins when all nodes are upgraded.');
     const reports =
       this.#space === undefined
-        ? this.#noted(await reportQueues(this.#client, (space) => this.#reportsOf(space), this.#call)).queues
+        ? this.#noted(await reportQueues(this.#client, this.#prefix, this.#call)).queues
         : await this.#reportsOf(this.#space);
     return reports
       .filter(({ queue }) => queue === (this.#queue || queue))

@@ -1,43 +1,42 @@
-import { byteText, JOB_STATES, type QueueReport } from '@memdb/protocol';
+import { JOB_LIMITS, JOB_STATES, type QueueReport } from '@memdb/protocol';
 import type { Client } from '../client.js';
 import type { OperationOptions } from '../options.js';
-import type { MissingNode } from './ask-nodes.js';
-import { inParallel } from './in-parallel.js';
+import { askNodes, type MissingNode } from './ask-nodes.js';
 
-/** Finds the queues by asking each space. Names have one character for each byte. */
+/** What the nodes know about queues. Names are as they are stored, with one character for each byte. */
 
-const SPACES_IN_FLIGHT = 64;
-
-/** Takes the name of a space without the client's `keyPrefix`. */
-type ReportsOf = (space: string) => Promise<QueueReport[]>;
-
-async function askSpaces(client: Client, reportsOf: ReportsOf, options: OperationOptions) {
-  const spaces = await Array.fromAsync(client.spacesBytes(options), (name) => byteText(name));
-  const answers = await inParallel(spaces, SPACES_IN_FLIGHT, async (space) =>
-    (await reportsOf(space)).map((report) => ({ space, report })),
-  );
-  return answers.flat();
+/** The client's `keyPrefix`, and one queue. */
+export interface QueueChoice {
+  readonly prefix: string;
+  readonly queue: string;
 }
 
-/** One report for each queue that has jobs. */
+/** One report for each queue with the client's `keyPrefix` that has jobs. */
 export async function reportQueues(
   client: Client,
-  reportsOf: ReportsOf,
+  prefix: string,
   options: OperationOptions,
 ): Promise<{ queues: QueueReport[]; missing: MissingNode[] }> {
-  return { queues: joined((await askSpaces(client, reportsOf, options)).map(({ report }) => report)), missing: [] };
+  const request = { prefix, queue: '', after: '' };
+  const { answers, missing } = await askNodes(client, (node) => client.admin.queues(node, request, options));
+  return { queues: joined(answers.flatMap(({ answer }) => answer.queues)), missing };
 }
 
-/** The spaces that have failed or held jobs of a queue, with `prefix` before their names. */
+/** The spaces that have failed or held jobs of a queue. */
 export async function stoppedSpaces(
   client: Client,
-  { prefix, queue, reportsOf }: { readonly prefix: string; readonly queue: string; readonly reportsOf: ReportsOf },
+  choice: QueueChoice,
   options: OperationOptions,
 ): Promise<{ spaces: string[]; missing: MissingNode[] }> {
-  const spaces = (await askSpaces(client, reportsOf, options))
-    .filter(({ report }) => report.queue === queue && report.failed + report.held > 0)
-    .map(({ space }) => prefix + space);
-  return { spaces, missing: [] };
+  const { answers, missing } = await askNodes(client, async (node) => {
+    const names: string[] = [];
+    for (;;) {
+      const { spaces } = await client.admin.queues(node, { ...choice, after: names.at(-1) ?? '' }, options);
+      names.push(...spaces);
+      if (spaces.length < JOB_LIMITS.jobsAtOnce) return names;
+    }
+  });
+  return { spaces: [...new Set(answers.flatMap(({ answer }) => answer))].sort(), missing };
 }
 
 function joined(reports: readonly QueueReport[]): QueueReport[] {
