@@ -7,6 +7,7 @@ import { APPLICATION_VIEWERS_MAX } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { WebSocket } from 'ws';
+import { RawSpace } from '../harness/support/raw-space.js';
 import { startDev } from '../system/e2e/dev-process.js';
 import { type Document, ManagerApi } from '../system/e2e/manager-api.js';
 import { runMemDb, temporaryDirectory } from '../system/e2e/memdb-process.js';
@@ -30,6 +31,7 @@ type Row =
   | 'tested below';
 
 const ELEMENT = { type: 'hash', after: { field: { value: 'f' }, value: { value: 'v' } } };
+const INDEX = { prefix: 'row:', fields: ['owner'], unique: false };
 const APP = 'application=APP';
 
 /** Every route of the manager, by its operation id. */
@@ -58,6 +60,14 @@ const ROUTES: Readonly<Record<string, Row>> = {
   deletePrefix: ['own', `DELETE /api/v1/prefixes/k?${APP}`, /"keys":1\b/],
   deleteKey: ['own', `DELETE /api/v1/keys/k?${APP}&database=1`, /"stored":false/],
   dropSpaceOfStore: ['own', `DELETE /api/v1/spaces/dropped?${APP}`, /"applied":true/],
+  listIndexesOfSpace: ['own', `GET /api/v1/spaces/work/indexes?${APP}`, /"entries":1\b/],
+  queryIndexOfSpace: ['own', `POST /api/v1/spaces/work/query?${APP}`, /of shop/, { index: INDEX, values: [] }],
+  listQueues: ['own', `GET /api/v1/queues?${APP}`, /^{"queues":\[{"queue":"mails"[^{]*"failed":2,"held":1\b/],
+  listJobs: ['own', `GET /api/v1/jobs?${APP}&queue=mails&state=failed`, /"space":"work".*of shop/],
+  countJobs: ['own', `GET /api/v1/jobs/count?${APP}&queue=mails&state=failed`, /"jobs":2\b/],
+  deleteJobs: ['own', `DELETE /api/v1/jobs?${APP}&queue=mails&state=failed&id=${'31'.repeat(16)}`, /"jobs":1\b/],
+  retryJobs: ['own', `POST /api/v1/jobs/retry?${APP}&queue=mails`, /"jobs":1\b/],
+  resumeJobs: ['own', `POST /api/v1/jobs/resume?${APP}&queue=mails&space=work`, /"jobs":1\b/],
   getCounter: ['own', `GET /api/v1/counters/count?${APP}`, /"value":"7"/],
   addToCounter: ['own', `POST /api/v1/counters/count/add?${APP}`, /"added":"1"/, { amount: '1' }],
 
@@ -131,6 +141,7 @@ test("an application's session gets its own data from every route, and nothing o
   const dev = await startDev(t, temporaryDirectory(t), { words: ['--nodes', '1'], environment });
   const admin = ManagerApi.of(dev.cluster());
   await runMemDb(t, ['setting', 'log.slow', '1ms'], { directory: dev.directory });
+  const everybody = await dev.connect();
   const stock = async (name: string) => {
     const access = (await admin.call('POST', '/applications', { name, memory: '2MiB', databases: 2 })).body;
     const db = await connect(access.clientUrl, { timeoutMs: 60_000, connectTimeoutMs: 60_000 });
@@ -142,6 +153,22 @@ test("an application's session gets its own data from every route, and nothing o
       await store.hash('hash').set('field', `of ${name}`);
     }
     await db.space('dropped').set('inner', `of ${name}`);
+    await db.space('work').set('row:1', `{"owner":"of ${name}"}`);
+    const work = new RawSpace(everybody, `${name}:work`, `${name}:mails`);
+    await work.build('["row:",0,"owner"]');
+    for (const [at, state] of ['failed', 'failed', 'held'].entries())
+      await work.run(
+        'memdb.load',
+        work.queue,
+        state,
+        `${at}`.repeat(16),
+        '',
+        1,
+        Date.now(),
+        Date.now(),
+        '{}',
+        `of ${name}`,
+      );
     for (const counter of ['count', `${name}-counter`]) await db.counter(counter).add(7n);
     await db.lock(`${name}-lock`, { leaseMs: 600_000 });
     return { ...access, db };
@@ -196,7 +223,6 @@ test("an application's session gets its own data from every route, and nothing o
   // A neighbour's refused requests for a key of shop must not bring its name into shop's reports.
   const intruder = await logIn({ clientKey: neighbours[0].clientUrl });
   await ask('PUT /v1/kv/shop:k?foreign', '1', intruder.token);
-  const everybody = await dev.connect();
   await everybody.set('shop:by-another-key', 'x'.repeat(100_000));
   for (const report of ['slow-requests', 'connections']) {
     const { text } = await ask(`GET /api/v1/${report}?application=shop`);
@@ -254,6 +280,15 @@ test("an application's session gets its own data from every route, and nothing o
     t.true([200, 404].includes(status), `${request}: ${text}`);
     t.notRegex(text, /of foreign|foreign-key/, request);
   }
+  for (const request of [
+    'GET /queues?',
+    'POST /jobs/retry?queue=foreign:mails&',
+    'DELETE /jobs?state=held&queue=foreign:mails&',
+  ])
+    t.regex(
+      (await ask(`${request.replace(' ', ' /api/v1')}space=foreign:work&application=shop`)).text,
+      /^{"(queues":\[]|jobs":0),/,
+    );
   const { db: theirs } = neighbours[0];
   t.deepEqual(
     [await theirs.get('k'), await theirs.hash('hash').get('f'), (await theirs.space('dropped').size()).keys],
@@ -291,6 +326,7 @@ test("an application's session gets its own data from every route, and nothing o
     const data = [db.get('k'), db.atomic(1).get('k'), db.hash('hash').size(), db.counter('count').get()];
     t.deepEqual(await Promise.all(data), [`of ${name}`, `of ${name}`, 1, 7n]);
     t.is((await db.getVersion('k')).expiresAt, undefined);
+    t.deepEqual(await new RawSpace(everybody, `${name}:work`, `${name}:mails`).counts(), { failed: 2, held: 1 });
   }
 
   await admin.call('PATCH', '/applications/foreign', { memory: '3MiB' });

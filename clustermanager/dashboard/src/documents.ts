@@ -4,12 +4,19 @@ import type {
   treeLevelSchema,
 } from '@memdb/clustermanager/parts/requests/application-data-schemas.js';
 import type { databasesSchema } from '@memdb/clustermanager/parts/requests/database-schemas.js';
+import type { indexListSchema, indexRowsSchema } from '@memdb/clustermanager/parts/requests/index-schemas.js';
 import type {
   activitySchema,
   connectionsSchema,
   slowRequestsSchema,
   usageSchema,
 } from '@memdb/clustermanager/parts/requests/inspection-schemas.js';
+import type {
+  changedJobsSchema,
+  jobCountSchema,
+  jobListSchema,
+  queueListSchema,
+} from '@memdb/clustermanager/parts/requests/job-schemas.js';
 import type {
   elementPageSchema,
   keyContentSchema,
@@ -56,3 +63,9 @@ export type KeyContent = (typeof keyContentSchema)['_output'];
 export type TreeLevel = (typeof treeLevelSchema)['_output'];
 export type CounterList = (typeof counterListSchema)['_output'];
 export type LockList = (typeof lockListSchema)['_output'];
+export type QueueList = (typeof queueListSchema)['_output'];
+export type JobList = (typeof jobListSchema)['_output'];
+export type JobCount = (typeof jobCountSchema)['_output'];
+export type ChangedJobs = (typeof changedJobsSchema)['_output'];
+export type IndexList = (typeof indexListSchema)['_output'];
+export type IndexRows = (typeof indexRowsSchema)['_output'];

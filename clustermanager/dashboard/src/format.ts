@@ -70,10 +70,10 @@ export function showNumberOf(count: number, noun: string): string {
 }
 
 /** Such as "2 keys and 301 spaces with 4,402 keys". Each space is also one of the `keys`. */
-export function showKeysAndSpaces(keys: number, spaces = 0, keysInSpaces?: number): string {
+export function showKeysAndSpaces(keys: number, spaces = 0, keysInSpaces?: number, jobs = 0): string {
   const plain = showNumberOf(keys - spaces, 'key');
   if (spaces === 0) return plain;
-  const inside = keysInSpaces === undefined ? '' : ` with ${showNumberOf(keysInSpaces, 'key')}`;
+  const inside = keysInSpaces === undefined ? '' : ` with ${showSpaceContent({ elements: keysInSpaces, jobs })}`;
   return `${keys === spaces ? '' : `${plain} and `}${showNumberOf(spaces, 'space')}${inside}`;
 }
 
@@ -84,6 +84,10 @@ export function showText(text: string): string {
   });
 }
 
-export function showSpaceContent({ elements = 0 }: { readonly elements?: number | undefined }): string {
-  return showNumberOf(elements, 'key');
+/** Such as "3 keys and 2 jobs". */
+export function showSpaceContent({
+  elements = 0,
+  jobs = 0,
+}: Partial<Record<'elements' | 'jobs', number | undefined>>): string {
+  return `${showNumberOf(elements, 'key')}${jobs === 0 ? '' : ` and ${showNumberOf(jobs, 'job')}`}`;
 }

@@ -10,14 +10,14 @@ export interface KeyFilter {
   readonly database: number | undefined;
 }
 
-export const APPLICATION_TABS = ['keys', 'counters', 'locks', 'activity', 'connections'] as const;
+export const APPLICATION_TABS = ['keys', 'counters', 'locks', 'jobs', 'activity', 'connections'] as const;
 
 /** What the key browser shows. The names are byte text. */
 interface Selection {
   readonly tab?: (typeof APPLICATION_TABS)[number] | undefined;
   /** Undefined for the main store. */
   readonly database?: number | undefined;
-  /** The open space. */
+  /** The open space, or the one whose jobs are shown. */
   readonly space?: string | undefined;
   readonly key?: string | undefined;
   /** As the user has typed it. */
@@ -25,6 +25,8 @@ interface Selection {
   /** In a space: the search to which the user returns. */
   readonly outerPrefix?: string | undefined;
   readonly delimiter?: string | undefined;
+  /** The open queue, as text. */
+  readonly queue?: string | undefined;
 }
 
 export interface ApplicationRoute extends Selection {
@@ -37,6 +39,11 @@ export interface KeysRoute extends Selection {
   readonly name?: undefined;
 }
 
+export interface JobsRoute extends Selection {
+  readonly view: 'jobs';
+  readonly name?: undefined;
+}
+
 export type DataRoute = ApplicationRoute | KeysRoute;
 
 const PLAIN_VIEWS = ['applications', 'databases', 'activity', 'slow', 'connections'] as const;
@@ -44,6 +51,7 @@ const PLAIN_VIEWS = ['applications', 'databases', 'activity', 'slow', 'connectio
 /** The current view. It is kept in the URL's fragment, so that links and the Back button work. */
 export type Route =
   | DataRoute
+  | JobsRoute
   | { readonly view: 'cluster' | (typeof PLAIN_VIEWS)[number] }
   | { readonly view: 'node'; readonly node: string }
   | ({ readonly view: 'memory' } & KeyFilter);
@@ -58,12 +66,13 @@ function parseRoute(fragment: string): Route {
   if (view === 'applications' && name !== undefined) return { ...selection, view: 'application', name: decode(name) };
   if (view === 'nodes' && name !== undefined) return { view: 'node', node: decode(name) };
   if (view === 'keys') return { ...selection, view, database: selection.database || undefined };
+  if (view === 'jobs') return { ...selection, view };
   if (view === 'memory') return { view, prefix: selection.prefix ?? '', database: selection.database };
   return { view: PLAIN_VIEWS.find((one) => one === view) ?? 'cluster' };
 }
 
 function parseSelection(options: URLSearchParams): Selection {
-  const { tab, store, database = '', delimiter }: Partial<Record<string, string>> = Object.fromEntries(options);
+  const { tab, store, database = '', delimiter, queue }: Partial<Record<string, string>> = Object.fromEntries(options);
   const nameOf = (option: string): string | undefined => {
     const text = options.get(option);
     return text === null ? options.get(`${option}Bytes`)?.replace(/[\u0100-\uffff]/g, '?') : byteTextOf(text);
@@ -76,6 +85,7 @@ function parseSelection(options: URLSearchParams): Selection {
     prefix: nameOf('prefix'),
     outerPrefix: nameOf('outerPrefix'),
     delimiter,
+    queue: queue || undefined,
   };
 }
 
@@ -85,7 +95,16 @@ function nameOption(option: string, name: string | undefined): QueryOptions {
   return text === undefined ? { [`${option}Bytes`]: name } : { [option]: text };
 }
 
-function selectionOptions({ tab, database, space, key, prefix, outerPrefix, delimiter }: Selection): QueryOptions {
+function selectionOptions({
+  tab,
+  database,
+  space,
+  key,
+  prefix,
+  outerPrefix,
+  delimiter,
+  queue,
+}: Selection): QueryOptions {
   return {
     tab: tab === 'keys' ? undefined : tab,
     database,
@@ -93,6 +112,7 @@ function selectionOptions({ tab, database, space, key, prefix, outerPrefix, deli
     ...nameOption('prefix', prefix || undefined),
     ...nameOption('outerPrefix', outerPrefix || undefined),
     delimiter,
+    queue,
     ...nameOption('key', key),
   };
 }
@@ -105,6 +125,7 @@ export function addressOf(route: Route): string {
     case 'application':
       return withQuery(`#/applications/${route.name}`, selectionOptions(route));
     case 'keys':
+    case 'jobs':
     case 'memory':
       return withQuery(`#/${route.view}`, selectionOptions(route));
     case 'node':

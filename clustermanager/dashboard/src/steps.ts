@@ -2,7 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiFailure, call, messageOf, withQuery } from './api.js';
 import type { Report } from './report.js';
 
-/** A request that is repeated with the cursor of its answer, and whose answers have numbers that add up. */
+/** A request that is repeated with the cursor of its answer, if that has one, and whose answers have numbers that add up. */
 export interface Steps<Tally> {
   readonly path: string;
   /** Its fields name those numbers. */
@@ -25,9 +25,9 @@ async function walk<Tally extends Counts>(
   let tally = nothing;
   let cursor: string | null | undefined;
   do {
-    const step = await call<Tally & { cursor: string | null }>(method, withQuery(path, { cursor }));
+    const step = await call<Tally & { cursor?: string | null }>(method, withQuery(path, { cursor }));
     tally = Object.fromEntries(Object.entries(tally).map(([name, sum]) => [name, sum + (step[name] ?? 0)])) as Tally;
-    cursor = step.cursor;
+    cursor = step.cursor ?? null;
     onProgress(tally);
   } while (cursor !== null && !isStopped());
   return { tally, isWhole: cursor === null };
@@ -70,9 +70,8 @@ export function useLiveCount<Tally extends Counts>(
   return { answer, problem, soFar };
 }
 
-/** An action of several steps, which stops once its dialog has closed. `describe` says in a sentence what some steps have done. */
-export function useStepwise<Tally extends Counts>(
-  method: 'POST' | 'DELETE',
+/** A deletion that stops once its dialog has closed. `describe` says in a sentence what some steps have done. */
+export function useStepwiseDeletion<Tally extends Counts>(
   steps: Steps<Tally>,
   describe: (tally: Tally) => string,
 ): { readonly progress: string | undefined; readonly work: () => Promise<string> } {
@@ -81,7 +80,7 @@ export function useStepwise<Tally extends Counts>(
   const work = async (): Promise<string> => {
     let done: string | undefined;
     try {
-      const { tally, isWhole } = await walk(method, steps, isGone, (soFar) => {
+      const { tally, isWhole } = await walk('DELETE', steps, isGone, (soFar) => {
         done = describe(soFar);
         setProgress(done);
       });

@@ -22,7 +22,9 @@ import { registerApplications } from './routes/applications.js';
 import { registerCluster } from './routes/cluster.js';
 import { registerCompaction } from './routes/compaction.js';
 import { registerCounters } from './routes/counters.js';
+import { registerIndexes } from './routes/indexes.js';
 import { registerInspection } from './routes/inspection.js';
+import { registerJobs } from './routes/jobs.js';
 import { registerKeyBrowser } from './routes/key-browser.js';
 import { registerKeys } from './routes/keys.js';
 import { registerLogin } from './routes/login.js';
@@ -125,6 +127,8 @@ function createApi(context: ManagerContext): Api {
   registerNodes(api, context);
   registerKeys(api, context);
   registerKeyBrowser(api, context);
+  registerIndexes(api, context);
+  registerJobs(api, context);
   registerInspection(api, context);
   registerCounters(api, context);
   registerOperations(api, context);

@@ -5,7 +5,7 @@ import type { Principal } from '../auth/tokens.js';
 
 /** What a viewer may GET. None shows a stored value. */
 const OF_VIEWERS =
-  /^\/(?:cluster|ring|applications|databases|metrics\/summary|events|usage|activity|slow-requests|connections|nodes(?:\/[^/]+)?)$/;
+  /^\/(?:cluster|ring|applications|databases|metrics\/summary|events|usage|activity|slow-requests|connections|queues|nodes(?:\/[^/]+)?)$/;
 
 /** What the session of an application may ask, by where the request names that application. */
 const OF_APPLICATIONS = {
@@ -20,6 +20,10 @@ const OF_APPLICATIONS = {
     /^PUT \/keys\/[^/]+\/expiry$/,
     /^(?:GET|DELETE) \/prefixes\/[^/]+$/,
     /^DELETE \/spaces\/[^/]+$/,
+    /^GET \/spaces\/[^/]+\/indexes$/,
+    /^POST \/spaces\/[^/]+\/query$/,
+    /^GET \/(?:queues|jobs|jobs\/count)$/,
+    /^(?:DELETE \/jobs|POST \/jobs\/(?:retry|resume))$/,
     /^GET \/counters\/[^/]+$/,
     /^POST \/counters\/[^/]+\/add$/,
   ],

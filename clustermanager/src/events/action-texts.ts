@@ -30,6 +30,9 @@ const OF_DATA: Readonly<Record<string, Words>> = {
   'edit element': ['edited a collection of #', 'edit a collection of #'],
   'set expiry': ['changed the expiry of a key of #', 'change the expiry of a key of #'],
   'counter add': ['added to a counter of #', 'add to a counter of #'],
+  'retry jobs': ['retried failed jobs of #', 'retry failed jobs of #'],
+  'resume jobs': ['resumed held jobs of #', 'resume held jobs of #'],
+  'delete jobs': ['deleted jobs of #', 'delete jobs of #', true],
   resolve: ['asked what became of an operation', 'find out what became of an operation'],
 };
 

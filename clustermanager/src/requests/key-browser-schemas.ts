@@ -47,6 +47,8 @@ export const keyFactsSchema = z.object({
   bytes: z.number().describe('the length of a string, the MEMORY USAGE of a collection, or the size of a space'),
   elements: z.number().optional().describe('of a collection, or the keys of a space'),
   expiresAt: z.iso.datetime().nullable(),
+  jobs: z.number().optional().describe('of a space that has jobs or receipts'),
+  receipts: z.number().optional(),
   isLock: isLockSchema,
 });
 
@@ -69,6 +71,7 @@ export const prefixStepSchema = z.object({
   keys: z.number().int().describe('in this step, with each space as one'),
   spaces: z.number().int().describe('how many of those are spaces'),
   keysInSpaces: z.number().int().describe('the keys inside those spaces'),
+  jobs: z.number().int().describe('the jobs in those spaces'),
   locks: z.number().int().describe('the held locks, which stay, and are not among the keys'),
   hasLocks: z.literal(true).optional().describe('in a count: locks is not 0'),
   cursor: nextCursor,

@@ -23,6 +23,7 @@ import {
 } from './shared-page.js';
 import { treeName } from './stage.js';
 import { testActions } from './steps/actions.js';
+import { testJobsAndIndexes } from './steps/jobs-and-indexes.js';
 import { testOutage } from './steps/outage.js';
 import { testTypedInput } from './steps/typed-input.js';
 
@@ -357,5 +358,6 @@ inBrowser('on a phone, the URLs of one of eleven applications appear on the scre
 
 testTypedInput();
 testActions();
+testJobsAndIndexes();
 // It kills nodes.
 testOutage();

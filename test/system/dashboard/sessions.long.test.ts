@@ -5,6 +5,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { Browser } from 'playwright-core';
 import { parseAddress } from '../../../src/config/address.js';
 import { managerApp } from '../../harness/support/manager-app.js';
+import { RawSpace } from '../../harness/support/raw-space.js';
 import { isRefused } from '../../provisioning/staged-applications.js';
 import { ManagerApi } from '../e2e/manager-api.js';
 import { runMemDb } from '../e2e/memdb-process.js';
@@ -40,6 +41,12 @@ async function showsOwnApplicationAlone({ t, stage, browser, second }: Scene): P
   await (await stage.createApplication('neighbour', '2MiB')).db.set('theirs', 'x');
   const { db } = await stage.createApplication('shop', '2MiB');
   await Promise.all([db.set('plan', 'free'), db.atomic(1).set('job', 'first'), db.counter('visits').add(3n)]);
+  const everybody = await stage.dev.connect();
+  for (const [name, queue] of [
+    ['shop', 'own-queue'],
+    ['neighbour', 'neighbours'],
+  ])
+    await new RawSpace(everybody, `${name}:work`, `${name}:${queue}`).enqueue('{}');
   await db.lock('nightly', { leaseMs: 600_000 });
   const { clientUrl } = (await stage.api.call('GET', '/applications/shop')).body;
   const page = await logIn(browser, `${second.url}/#/applications/neighbour`, clientUrl);
@@ -61,6 +68,7 @@ async function showsOwnApplicationAlone({ t, stage, browser, second }: Scene): P
   for (const [tab, text] of [
     ['Counters', 'visits'],
     ['Locks', 'nightly'],
+    ['Jobs', 'own-queue'],
     ['Activity', 'Slow requests'],
     ['Connections', 'Redis, db'],
   ]) {
@@ -68,6 +76,10 @@ async function showsOwnApplicationAlone({ t, stage, browser, second }: Scene): P
     await page.getByText(text).first().waitFor();
     t.notRegex(await page.locator('body').innerText(), /neighbour|Disconnect|Applications/);
   }
+  await runMemDb(t, ['setting', 'log.slow', '1ms'], { directory: stage.dev.directory });
+  await page.getByRole('link', { name: 'Activity', exact: true }).click();
+  const slow = page.getByRole('region', { name: 'Slow requests' }).getByRole('row', { name: /attachment .*in work/ });
+  while (!(await slow.first().isVisible())) await db.space('work').set('attachment', 'x'.repeat(10_000));
   t.deepEqual(refused, []);
   await stage.api.call('POST', '/applications/shop/rotate');
   await db.close();
@@ -87,14 +99,15 @@ async function showsViewerNoValue({ t, stage, browser, second }: Scene): Promise
   for (const [fragment, text] of [
     ['', 'node 3'],
     ['applications', 'neighbour'],
+    ['jobs', 'shop:own-queue'],
     ['keys', 'A viewer sees no values'],
     ['applications/shop', 'Hottest keys'],
   ]) {
     await page.goto(`${second.url}/#/${fragment}`);
     await page.getByText(text).first().waitFor();
-    t.is(await page.locator('main button:not(.copy)').count(), 0, fragment);
+    t.is(await page.locator('main button:not(.copy, [type=submit])').count(), 0, fragment);
   }
-  t.deepEqual([await page.locator('nav a').allTextContents(), refused], [['Activity', 'Connections'], []]);
+  t.deepEqual([await page.locator('nav a').allTextContents(), refused], [['Activity', 'Jobs', 'Connections'], []]);
   await page.context().close();
 }
 

@@ -43,7 +43,8 @@ export class DashboardStage {
   async connect(name: string): Promise<Programs> {
     const { body } = await this.api.call('GET', `/applications/${name}`);
     const db = await connect(body.clientUrl, { timeoutMs: SLOW_MS, connectTimeoutMs: SLOW_MS });
-    const redis = new Redis(body.redisUrl);
+    // It goes on connecting after a test has ended its secret. A command that fails still rejects.
+    const redis = new Redis(body.redisUrl).on('error', () => {});
     this.#t.teardown(() => db.close().then(() => redis.disconnect()));
     return { db, redis };
   }

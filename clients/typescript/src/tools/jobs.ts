@@ -26,6 +26,8 @@ const SPACES_IN_FLIGHT = 16;
 export interface JobsOptions extends OperationOptions {
   /** The client's own. Its `relayCommands` must give it to the names of spaces too. No name that is given or shown has it. */
   readonly keyPrefix?: string | undefined;
+  /** Like `keyPrefix`, for a client that has none. */
+  readonly scope?: string | undefined;
   /** Default: all. */
   readonly queue?: string | undefined;
   readonly space?: string | undefined;
@@ -77,15 +79,17 @@ export class ClusterJobs {
   readonly #nowMs: () => number;
   /** These have one character for each byte, and are empty for none. */
   readonly #prefix: string;
+  readonly #scope: string;
   readonly #queue: string;
   readonly #space: string | undefined;
   readonly #missing: Map<number, MissingNode> = new Map();
 
-  constructor(client: Client, { keyPrefix = '', queue, space, nowMs, ...call }: JobsOptions) {
+  constructor(client: Client, { scope = '', keyPrefix = scope, queue, space, nowMs, ...call }: JobsOptions) {
     this.#client = client;
     this.#call = call;
     this.#nowMs = nowMs;
     this.#prefix = bytesAsText(keyPrefix);
+    this.#scope = bytesAsText(scope);
     this.#queue = queue === undefined ? '' : bytesAsText(keyPrefix + queue);
     this.#space = space === undefined ? undefined : bytesAsText(space);
   }
@@ -212,7 +216,7 @@ export class ClusterJobs {
   }
 
   async #reportsOf(space: string): Promise<QueueReport[]> {
-    const reply = await runInSpace(this.#client, textBytes(space), [JobCommand.queues], false, this.#call);
+    const reply = await this.#runIn(space, [JobCommand.queues], false);
     return (reply as [Uint8Array, number, number, number, number, number][]).map(
       ([name, waiting, running, failed, held, dueMs]) => {
         const seconds = (this.#nowMs() - dueMs) / 1000;
@@ -237,7 +241,11 @@ export class ClusterJobs {
   }
 
   #run({ space, queue }: Place, isWrite: boolean, name: string, ...words: Command): Promise<RespValue> {
-    return runInSpace(this.#client, space, [name, queue, ...words], isWrite, this.#call);
+    return this.#runIn(byteText(space), [name, queue, ...words], isWrite);
+  }
+
+  #runIn(space: string, command: Command, isWrite: boolean): Promise<RespValue> {
+    return runInSpace(this.#client, textBytes(this.#scope + space), command, isWrite, this.#call);
   }
 
   #shown(stored: string): Uint8Array {

@@ -4,6 +4,7 @@ import { Problem } from '../components/problem.js';
 import { Tile } from '../components/tiles.js';
 import type { Activity, Application, Applications, Connections, Databases } from '../documents.js';
 import { showBytes, showCount, showRate, showSeconds, showShare } from '../format.js';
+import { JobsView } from '../jobs/jobs-view.js';
 import { LIMIT_TONES } from '../limits.js';
 import { type Report, useReport } from '../report.js';
 import { useCanEdit, useOwnApplication } from '../role.js';
@@ -64,7 +65,7 @@ function Page({ route, theme, application }: PageProps & { readonly application:
   const databases = useReport<Databases>('/databases', REFRESH_MS).answer?.databases.filter(
     (one) => one.application === name,
   );
-  const tabs = useCanEdit() ? APPLICATION_TABS : (['activity', 'connections'] as const);
+  const tabs = useCanEdit() ? APPLICATION_TABS : (['activity', 'jobs', 'connections'] as const);
   const isOwn = useOwnApplication() !== undefined;
   const tab = tabs.find((one) => one === route.tab) ?? tabs[0];
   return (
@@ -91,6 +92,7 @@ function Page({ route, theme, application }: PageProps & { readonly application:
       )}
       {tab === 'counters' && <CountersTab route={route} />}
       {tab === 'locks' && <LocksTab route={route} />}
+      {tab === 'jobs' && <JobsView route={route} />}
       {tab === 'activity' && <ActivityTab name={name} report={activity} history={history} theme={theme} />}
       {tab === 'connections' && <ConnectionsView application={name} />}
     </>

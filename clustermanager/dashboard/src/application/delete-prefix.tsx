@@ -6,7 +6,7 @@ import type { PrefixStep, Usage } from '../documents.js';
 import { showBytes, showKeysAndSpaces, showNumberOf } from '../format.js';
 import { showName } from '../key-names.js';
 import { useReport } from '../report.js';
-import { useLiveCount, useStepwise } from '../steps.js';
+import { useLiveCount, useStepwiseDeletion } from '../steps.js';
 import { pathOfPrefix, prefixOptions, type Store, storeName, storeOptions } from './store.js';
 
 interface DeletePrefixProps {
@@ -15,11 +15,12 @@ interface DeletePrefixProps {
   readonly onClose: () => void;
 }
 
-type Tally = Pick<PrefixStep, 'keys' | 'spaces' | 'keysInSpaces' | 'locks'>;
+type Tally = Pick<PrefixStep, 'keys' | 'spaces' | 'keysInSpaces' | 'jobs' | 'locks'>;
 
-const NOTHING: Tally = { keys: 0, spaces: 0, keysInSpaces: 0, locks: 0 };
+const NOTHING: Tally = { keys: 0, spaces: 0, keysInSpaces: 0, jobs: 0, locks: 0 };
 
-const show = ({ keys, spaces, keysInSpaces }: Tally): string => showKeysAndSpaces(keys, spaces, keysInSpaces);
+const show = ({ keys, spaces, keysInSpaces, jobs }: Tally): string =>
+  showKeysAndSpaces(keys, spaces, keysInSpaces, jobs);
 
 const whatStays = ({ locks }: Tally): string =>
   locks === 0 ? '' : ` ${showNumberOf(locks, 'held lock')} ${locks === 1 ? 'stays' : 'stay'}.`;
@@ -28,7 +29,7 @@ const whatStays = ({ locks }: Tally): string =>
 export function DeletePrefix({ store, prefix, onClose }: DeletePrefixProps) {
   const steps = { path: pathOfPrefix(store, prefix), nothing: NOTHING };
   const count = useLiveCount(steps);
-  const { progress, work } = useStepwise('DELETE', steps, (tally) => `Deleted ${show(tally)}.${whatStays(tally)}`);
+  const { progress, work } = useStepwiseDeletion(steps, (tally) => `Deleted ${show(tally)}.${whatStays(tally)}`);
   const { answer } = count;
   return (
     <ConfirmDialog

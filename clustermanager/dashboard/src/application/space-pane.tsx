@@ -5,9 +5,10 @@ import type { KeyContent } from '../documents.js';
 import { showBytes, showExpiry, showSpaceContent } from '../format.js';
 import { showName } from '../key-names.js';
 import { useReport } from '../report.js';
-import { type DataRoute, goTo, outOfSpace } from '../route.js';
+import { addressOf, type DataRoute, goTo, outOfSpace } from '../route.js';
 import { DeleteKey } from './delete-key.js';
 import { TypeBadge } from './parts.js';
+import { SpaceIndexes } from './space-indexes.js';
 import { pathOfKey, type SpaceStore } from './store.js';
 
 const REFRESH_MS = 2000;
@@ -59,6 +60,12 @@ export function SpacePane({ route, store, isHidden }: SpacePaneProps) {
       ) : (
         answer && <p class="muted">{answer.type === 'none' ? 'Its first key creates it.' : 'This key is no space.'}</p>
       )}
+      {answer?.jobs ? (
+        <a class="link" href={addressOf(route.view === 'keys' ? { view: 'jobs', space } : { ...route, tab: 'jobs' })}>
+          Show its jobs
+        </a>
+      ) : null}
+      {answer?.type === 'space' ? <SpaceIndexes route={route} store={store} isHidden={isHidden} /> : null}
       {isDropping ? (
         <DeleteKey
           store={outer}

@@ -36,8 +36,8 @@ export function pathOfPrefix(store: Store, prefix: string): string {
   return pathIn(store, `/prefixes/${encoded(prefix)}`);
 }
 
-export function pathOfSpace(store: Store, name: string): string {
-  return pathIn(store, `/spaces/${encoded(name)}`);
+export function pathOfSpace(store: Store, name: string, action = ''): string {
+  return pathIn(store, `/spaces/${encoded(name)}${action}`);
 }
 
 export function pathOfCounter(application: string | undefined, name: string, action: string): string {

@@ -2,7 +2,7 @@ import { parseBytes } from '@memdb/protocol/parts/sizes.js';
 import { useState } from 'preact/hooks';
 import { call } from '../api.js';
 import { harmOf } from '../application-harm.js';
-import type { Application, Connections, Databases } from '../documents.js';
+import type { Application, Connections, Databases, QueueList } from '../documents.js';
 import { showBytes, showNumberOf } from '../format.js';
 import { useRepeatablePost } from '../repeatable-call.js';
 import { useReport } from '../report.js';
@@ -121,6 +121,10 @@ export function RemoveDialog({ application, onDone, onClose }: ApplicationDialog
   const inRedis = useReport<Databases>('/databases', REFRESH_MS)
     .answer?.databases.filter((one) => one.application === name)
     .reduce((sum, { keys }) => sum + keys, 0);
+  const jobs = useReport<QueueList>(`/queues?application=${name}`, REFRESH_MS).answer?.queues.reduce(
+    (sum, { waiting, running, failed, held }) => sum + waiting + running + failed + held,
+    0,
+  );
   const remove = async (): Promise<string> => {
     await call('DELETE', `/applications/${name}`);
     return `The secrets of ${name} have ended, and the nodes delete its data.`;
@@ -137,6 +141,7 @@ export function RemoveDialog({ application, onDone, onClose }: ApplicationDialog
       <p class="critical" role="status">
         All its data is deleted for good: {showBytes(usedBytes)}
         {inRedis ? `, with ${showNumberOf(inRedis, 'key')} in its Redis store` : ''}.
+        {jobs ? ` That includes ${showNumberOf(jobs, 'job')}.` : ''}
         {connections?.length ? ` It loses ${showNumberOf(connections.length, 'open connection')}.` : ''}
       </p>
       <TextInput label={`Type ${name} to confirm`} value={typed} onInput={setTyped} />

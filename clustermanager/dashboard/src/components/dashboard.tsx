@@ -2,6 +2,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import { call } from '../api.js';
 import { ApplicationPage } from '../application/application-page.js';
 import type { Applications, Cluster, ClusterEvent, NodeDocument, Ring, Sample } from '../documents.js';
+import { JobsView } from '../jobs/jobs-view.js';
 import { follow } from '../live.js';
 import { nodeColors } from '../node-colors.js';
 import { useIsAdmin } from '../role.js';
@@ -119,6 +120,7 @@ function InspectionView({ route, cluster }: { readonly route: Route; readonly cl
   if (route.view === 'applications') return <ApplicationsView />;
   if (route.view === 'databases') return <DatabasesView />;
   if (route.view === 'memory') return <MemoryView filter={route} />;
+  if (route.view === 'jobs') return <JobsView route={route} />;
   if (route.view === 'activity') return <ActivityView />;
   if (route.view === 'slow') return <SlowView />;
   if (route.view === 'connections') return <ConnectionsView />;

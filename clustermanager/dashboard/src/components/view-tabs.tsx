@@ -7,6 +7,7 @@ const TABS: readonly (readonly [label: string, route: Route, ...below: Route['vi
   ['Applications', { view: 'applications' }],
   ['Databases', { view: 'databases' }],
   ['Keys', { view: 'keys' }],
+  ['Jobs', { view: 'jobs' }],
   ['Memory', { view: 'memory', prefix: '', database: undefined }],
   ['Activity', { view: 'activity' }],
   ['Slow requests', { view: 'slow' }],

@@ -260,11 +260,12 @@ async function walkKeys(
 ): Promise<z.infer<typeof prefixStepSchema>> {
   const endMs = context.world.monotonicMs() + timeMs;
   let cursor = start;
-  let [keys, spaces, keysInSpaces, locks] = [0, 0, 0, 0];
+  let [keys, spaces, keysInSpaces, jobs, locks] = [0, 0, 0, 0, 0];
   do {
     const page = await readKeyPage(dataLink(context).open, range, cursor, { limit: keysMax - keys, sizesSpaces });
     const counted = await visit(page);
     keys += counted;
+    jobs += page.jobs ?? 0;
     locks += page.names.length - counted;
     for (const size of page.spaceSizes ?? []) {
       spaces++;
@@ -272,7 +273,7 @@ async function walkKeys(
     }
     cursor = page.cursor;
   } while (cursor !== undefined && keys < keysMax && context.world.monotonicMs() < endMs);
-  return { keys, spaces, keysInSpaces, locks, cursor: cursor ?? null };
+  return { keys, spaces, keysInSpaces, jobs, locks, cursor: cursor ?? null };
 }
 
 /** A visit to the keys of a prefix that is to be deleted. It throws MemDbError if the prefix ends inside a part of a key. */

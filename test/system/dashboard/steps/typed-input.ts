@@ -137,6 +137,7 @@ export function testTypedInput(): void {
 
     await shop.db.counter(keyOf('copies', 1)).add(1n, { consistency: 'quorum' });
     await visit(`${SHOP}?tab=counters&prefix=copies:1`);
+    await press('Find new counters');
     t.is(await copied(page.getByRole('row', { name: 'copies › 1' })), keyOf('copies', 1));
     await shop.db.claimPeriod('report', 3_600_000);
     await visit(`${SHOP}?tab=locks&prefix=report`);
