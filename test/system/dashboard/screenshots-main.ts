@@ -1,6 +1,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { queue, table } from '@memdb/client';
+import { z } from 'zod';
 import { ProgramTeardown } from '../e2e/teardown.js';
 import { DashboardStage, type Programs } from './stage.js';
 
@@ -14,6 +16,8 @@ const VIEWS = [
   ['application', `${SHOP}?key=order:7:0002`, '.json'],
   ['application-tree', `${SHOP}?database=0&delimiter=`, '.type-badge'],
   ['application-hash', `${SHOP}?database=0&key=queue:mail:41`, '.elements td'],
+  ['application-space', `${SHOP}?space=reseller`, '.space-pane td'],
+  ['application-jobs', `${SHOP}?tab=jobs&queue=receipts`, '.row-actions button'],
   ...['counters', 'locks', 'activity', 'connections'].map(
     (tab) => [`application-${tab}`, `${SHOP}?tab=${tab}`, 'td'] as const,
   ),
@@ -36,6 +40,13 @@ async function stock({ db, redis }: Programs, other: Programs): Promise<void> {
     ['plan', 'gold'],
     ['credit', '120'],
   ]);
+  const invoices = table('invoice', z.object({ status: z.string() }), { byStatus: ['status'] });
+  const receipts = queue('receipts', z.object({ invoice: z.int() }), { attempts: 1 });
+  await db.space('reseller').transaction(async (tx) => {
+    await tx.table(invoices).set(1, { status: 'paid' });
+    tx.enqueue(receipts, { invoice: 1 });
+  });
+  db.work(receipts, () => Promise.reject(new Error('The mail server has answered 550.')));
   await db.counter('orders').add(18_204n);
   await db.counter('logins:ada', { ttlMs: 900_000 }).add(3n);
   await redis.client('SETNAME', 'mail-worker');
