@@ -26,7 +26,7 @@ const FOREIGN = /foreign/;
  */
 type Row =
   | readonly [access: 'own' | 'narrowed', request: string, shows: RegExp, body?: unknown]
-  | readonly [access: 'keyed', request: string, shows?: undefined, body?: unknown]
+  | readonly [access: 'keyed', request: string, shows?: RegExp | undefined, body?: unknown]
   | 'closed'
   | 'tested below';
 
@@ -124,6 +124,15 @@ const ROUTES: Readonly<Record<string, Row>> = {
   getSpace: ['keyed', 'GET /v1/spaces/KEY'],
   expireSpace: ['keyed', 'POST /v1/spaces/KEY/expire', undefined, { ttl: '1h' }],
   dropSpace: ['keyed', 'DELETE /v1/spaces/KEY'],
+  changes: ['keyed', 'GET /v1/changes?space=KEY:s'],
+  listIndexes: ['keyed', 'GET /v1/indexes?space=KEY:s'],
+  queryIndex: ['keyed', 'POST /v1/indexes/query?space=KEY:s', /"rows"/, INDEX],
+  countIndex: ['keyed', 'POST /v1/indexes/count?space=KEY:s', /"count"/, INDEX],
+  enqueueJob: ['keyed', 'POST /v1/jobs/shop:posts?space=KEY:s', /^$/, { data: 1, delay: '1h' }],
+  takeJobs: ['keyed', 'POST /v1/jobs/KEY/take', /"jobs"/, { wait: '0s' }],
+  renewJob: 'tested below',
+  finishJob: 'tested below',
+  failJob: 'tested below',
   listSpaces: ['narrowed', 'GET /v1/spaces', /"spaces"/],
   listKeys: ['narrowed', 'GET /v1/kv', /shop-key/],
   range: ['narrowed', 'GET /v1/range', /shop-key/],
@@ -194,7 +203,7 @@ test("an application's session gets its own data from every route, and nothing o
     let text = '';
     for await (const chunk of response.body ?? []) {
       text += Buffer.from(chunk);
-      if (text.includes('event: synced')) break;
+      if (/event: (synced|changes)/.test(text)) break;
     }
     if (!FOREIGN.test(request + body)) t.notRegex(text, FOREIGN, request);
     return { status: response.status, text };
@@ -289,6 +298,12 @@ test("an application's session gets its own data from every route, and nothing o
       (await ask(`${request.replace(' ', ' /api/v1')}space=foreign:work&application=shop`)).text,
       /^{"(queues":\[]|jobs":0),/,
     );
+  // A neighbour's lease grants nothing.
+  await ask('POST /v1/jobs/foreign:posts?space=foreign:leased', '{"data":1}', intruder.token);
+  const [{ lease }] = JSON.parse((await ask('POST /v1/jobs/foreign:posts/take', '{}', intruder.token)).text).jobs;
+  for (const [verb, body] of Object.entries({ renew: { lease }, fail: { lease, error: 'no' }, finish: { lease } }))
+    t.regex((await ask(`POST /v1/jobs/foreign:posts/${verb}`, JSON.stringify(body))).text, /not-permitted/, verb);
+  t.is((await ask('POST /v1/jobs/foreign:posts/finish', JSON.stringify({ lease }), intruder.token)).status, 204);
   const { db: theirs } = neighbours[0];
   t.deepEqual(
     [await theirs.get('k'), await theirs.hash('hash').get('f'), (await theirs.space('dropped').size()).keys],
