@@ -329,7 +329,7 @@ staged('memdb compact erases what an index had of a deleted row, and all of a fi
       const [id, email, data, key] = ['id', 'field', 'data', 'key'].map(
         (name) => `${at >> 1}${at % 2 ? `secret-${name}` : ''}`,
       );
-      const job = space.enqueuing(data.padEnd(at % 4 === 1 ? 600 : 0), key, at % 2 ? 0 : 86_400_000);
+      const job = space.enqueuing(`"${data.padEnd(at % 4 === 1 ? 600 : 0)}"`, key, at % 2 ? 0 : 86_400_000);
       await space.run(...commit(['memdb.define', EMAIL], ['set', `user:${id}`, row(email)], job));
     }
     for (const job of await space.take(size))
