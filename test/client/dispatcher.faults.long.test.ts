@@ -1,5 +1,5 @@
 import { resultsOf } from '@memdb/client/tools';
-import { MemDbError, Opcode } from '@memdb/protocol';
+import { Consistency, decodeSerialRequest, MemDbError, Opcode, viewOf } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import * as fc from 'fast-check';
 import type { SimRandom } from '../harness/simulator/world/sim-random.js';
@@ -8,6 +8,17 @@ import { FakeWorld } from '../harness/support/fake-world.js';
 
 const decoder = new TextDecoder();
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+
+/** A `set` that has waited long takes an id, whose `sequence` it then has. */
+function writeOf({ opcode, body, value, terms }: FakeRequest): {
+  bytes: Uint8Array;
+  isRepeat: boolean;
+  sequence?: number | undefined;
+} {
+  if (opcode !== Opcode.set || body[0] !== Consistency.serial) return { bytes: value, isRepeat: terms.isRepeat };
+  const serial = decodeSerialRequest(body, viewOf(body), 0, body.length, false, true);
+  return { bytes: Uint8Array.from(serial.value ?? []), isRepeat: serial.isRepeated, sequence: serial.id?.sequence };
+}
 
 /** The outcome of every write, keyed by its unique value. */
 class Ledger {
@@ -18,6 +29,26 @@ class Ledger {
   readonly applied: string[] = [];
   repeats = 0;
   readonly #last: Map<string, { value: string; stamp: number }> = new Map();
+  readonly #sequences: Set<number> = new Set();
+
+  /** Applies a write with an id once, and only after the one that it follows. */
+  writeSerially(
+    cluster: FakeCluster,
+    { key, terms }: FakeRequest,
+    value: string,
+    sequence: number,
+  ): MemDbError | undefined {
+    if (this.#sequences.has(sequence)) return undefined;
+    if (terms.follows !== 0 && !this.#sequences.has(terms.follows))
+      return new MemDbError('operation-forgotten', 'The write before it is missing.', {
+        outcome: 'not-applied',
+        retryable: true,
+      });
+    this.#sequences.add(sequence);
+    this.#last.set(key, { value, stamp: ++cluster.counter });
+    this.applied.push(value);
+    return undefined;
+  }
 
   /** Applies one attempt under its terms (docs/design/quorum.md#repeats), or returns its refusal. */
   write(cluster: FakeCluster, { terms }: FakeRequest, key: string, value: string): MemDbError | undefined {
@@ -36,7 +67,7 @@ class Ledger {
 
 function answerSet(request: FakeRequest, refusal: MemDbError | undefined): void {
   if (refusal === undefined) request.session.sendStamp(request, true);
-  else request.session.sendError(request, refusal.code, { outcome: refusal.outcome });
+  else request.session.sendError(request, refusal.code, { outcome: refusal.outcome, retryable: refusal.retryable });
 }
 
 /** Misbehaves at random, but never lies: refused writes are not applied, and the others apply in arrival order. */
@@ -51,15 +82,21 @@ function misbehave(fake: FakeWorld, server: FakeServer, ledger: Ledger, random: 
       const value = fake.cluster.values.get(key);
       return () => request.session.sendValue(request, value);
     }
-    const refusal = ledger.write(fake.cluster, request, key, decoder.decode(request.value));
-    if (refusal === undefined) fake.cluster.values.set(key, request.value);
-    else if (!request.terms.isRepeat) note(ledger.refused, decoder.decode(request.value));
+    const { bytes, isRepeat, sequence } = writeOf(request);
+    const value = decoder.decode(bytes);
+    const refusal =
+      sequence === undefined
+        ? ledger.write(fake.cluster, request, key, value)
+        : ledger.writeSerially(fake.cluster, request, value, sequence);
+    if (refusal === undefined) fake.cluster.values.set(key, bytes);
+    else if (!isRepeat) note(ledger.refused, value);
     return () => answerSet(request, refusal);
   };
   server.script = (request) => {
     if (request.opcode !== Opcode.set && request.opcode !== Opcode.get) return undefined;
-    const value = decoder.decode(request.value);
-    if (request.opcode === Opcode.set && !request.terms.isRepeat) note(ledger.received, value);
+    const { bytes, isRepeat } = writeOf(request);
+    const value = decoder.decode(bytes);
+    if (request.opcode === Opcode.set && !isRepeat) note(ledger.received, value);
     if (!random.chance(badness)) {
       apply(request)();
       return 'handled';
@@ -69,7 +106,7 @@ function misbehave(fake: FakeWorld, server: FakeServer, ledger: Ledger, random: 
       case 1:
       case 2: {
         const codes = ['overloaded', 'not-replica', 'wrong-epoch', 'unavailable', 'shutting-down'] as const;
-        if (!request.terms.isRepeat) note(ledger.refused, value);
+        if (!isRepeat) note(ledger.refused, value);
         request.session.sendError(request, codes[random.below(codes.length)] ?? 'overloaded');
         break;
       }
@@ -168,9 +205,8 @@ async function checkCalls(t: ExecutionContext, repeatWrites: boolean): Promise<v
           const isOverwritten = outcomes
             .slice(at + 1)
             .some((later) => later.value[0] === value[0] && later.result === 'done');
-          // Of its unfinished writes to a key, a client repeats only the last.
-          const mayBeSkipped = isOverwritten && (repeatWrites || refusals > 0);
-          t.true(isApplied || mayBeSkipped, `${value} was acknowledged and not applied`);
+          // Of the writes that wait next to each other on a key, a client sends only the last.
+          t.true(isApplied || isOverwritten, `${value} was acknowledged and not applied`);
           if (isApplied) done.push(value);
         } else {
           t.true(result instanceof MemDbError);

@@ -1,4 +1,4 @@
-import type { Client, CounterOptions } from '@memdb/client';
+import type { Client, CounterOptions, Version } from '@memdb/client';
 import { breakLock, sendCommands } from '@memdb/client/tools';
 import {
   byteText,
@@ -167,6 +167,18 @@ function lock(suffix: string, write: Step): Thing {
   return { store: 'main', counts: { keys: 1, locks: 1 }, write, change, erase, read };
 }
 
+/** It has the form of a lock, but is data. Each claim has other bytes, so the later writes store the first one again. */
+function claim(): Thing {
+  const firsts = new Map<string, Version>();
+  const write: Step = async ({ db, name }) => {
+    const [key, first] = [`${name}:period`, firsts.get(name)];
+    if (first?.bytes !== undefined) return db.set(key, first.bytes, { expiresAt: first.expiresAt });
+    await db.claimPeriod(name, DAY_MS);
+    return firsts.set(name, await db.getVersion(key));
+  };
+  return { ...lock(':period', write), counts: { keys: 1 }, erase: ({ db, name }) => db.delete(`${name}:period`) };
+}
+
 function library(): Thing {
   const stored = ({ db }: Site) =>
     new StoredLibraries(new ClientDatabase(db, { nowMs: () => 0, prefix: undefined }), { libraries: NO_LIBRARIES });
@@ -303,7 +315,7 @@ export const THINGS: Record<string, Thing> = {
   'expiring counter': counter(({ laterMs }) => ({ expiresAt: new Date(laterMs) })),
   'counter with plain adds': counter(() => ({ consistency: 'one' })),
   lock: lock('', ({ db, name }) => db.lock(name, { leaseMs: DAY_MS })),
-  'claim of a period': lock(':period', ({ db, name }) => db.claimPeriod(name, DAY_MS)),
+  'claim of a period': claim(),
   'library of functions': library(),
   'space with an expiry': space(VALUES.string, expire),
   'empty space with an expiry': {
