@@ -3,10 +3,12 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { connect, queue } from '@memdb/client';
 import { Redis } from '@upstash/redis';
 import test from 'ava';
 import { lacksPrograms } from '../../harness/support/optional-programs.js';
 import { startHttp } from './http-cluster.js';
+import { repository, startServer } from './memdb-process.js';
 
 const run = promisify(execFile);
 const JSON_TYPE = 'Content-Type: application/json';
@@ -134,4 +136,17 @@ test('listing keys over HTTP refuses an invalid cursor, and an empty one gives t
   t.is(await post('/memdb.v1.KeyValue/Scan', { cursor: `0.0.${'A'.repeat(100_000)}` }), 400);
   t.is(await post('/', ['SCAN', '999999999999999']), 400);
   t.is((await fetch(`${url}/v1/kv?cursor=`, { headers })).status, 200);
+});
+
+test('the example worker in Python runs the jobs that Python and TypeScript have enqueued', async (t) => {
+  if (lacksPrograms(t, 'python3')) return;
+  const { url, token, clientUrl } = await startHttp(t);
+  const script = join(repository, 'examples/job-worker.py');
+  const environment = { MEMDB_HTTP: url, MEMDB_TOKEN: token, QUEUE: 'counts', no_proxy: '*' };
+  await run('python3', [script, 'enqueue', 'acme', 'three little words'], { env: { ...process.env, ...environment } });
+  await using db = await connect(clientUrl, { timeoutMs: 60_000 });
+  const acme = db.space('acme');
+  await acme.enqueue(queue('counts'), { text: 'zwei Wörter' });
+  await startServer(t, ['python3', script, 'work'], { environment }).printed(/(finished \w+\n){2}/);
+  t.deepEqual([await acme.get('texts'), await acme.get('words'), (await acme.size()).jobs], ['1', '5', undefined]);
 });

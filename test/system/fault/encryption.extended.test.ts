@@ -4,12 +4,13 @@ import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport } from '@connectrpc/connect-node';
 import { connect } from '@memdb/client';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import test, { type ExecutionContext } from 'ava';
+import test from 'ava';
 import { Cluster, Redis } from 'ioredis';
 import { freePorts } from '../e2e/free-ports.js';
 import { type Program, runMemDb, startMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
 import { eventually, lacksRedis, SOURCE_WORDS, stopFollower, untilInStep } from '../e2e/moving.js';
 import { startRedis } from '../e2e/redis-process.js';
+import { loginHeaders, startManager } from './application-cluster.js';
 import { Ledger } from './ledger.js';
 import { Load } from './load.js';
 import { readBack } from './read-back.js';
@@ -42,19 +43,6 @@ function spoolsOf({ pid }: Program): string[] {
 
 function withText(paths: readonly string[], text: string): string[] {
   return paths.filter((path) => unlessGone(() => readFileSync(path))?.includes(text));
-}
-
-async function startManager(t: ExecutionContext, cluster: RealCluster, environment: Record<string, string>) {
-  const port = await freePorts(t, 2);
-  const settings = [`auth.keys_file=${cluster.keysFile}`, `manager.grpc_listen=127.0.0.1:${port + 1}`];
-  const words = ['manager', '--seeds', cluster.addresses.join(), '--listen', `127.0.0.1:${port}`];
-  const program = startMemDb(t, [...words, ...settings.flatMap((one) => ['--set', one])], {
-    directory: '/',
-    environment,
-  });
-  await program.logged('listening');
-  await eventually(async () => (await fetch(`http://127.0.0.1:${port}/readyz`)).ok);
-  return { program, url: `http://127.0.0.1:${port}`, grpcUrl: `http://127.0.0.1:${port + 1}` };
 }
 
 test('three nodes turn encryption on, rotate the key and turn it off under load, and no file shows a marker meanwhile', async (t) => {
@@ -123,12 +111,7 @@ test('three nodes turn encryption on, rotate the key and turn it off under load,
   await memdb('set', name('cli'), value('cli'));
 
   const manager = await startManager(t, cluster, { TMPDIR: temporary });
-  const login = await fetch(`${manager.url}/api/v1/login`, {
-    method: 'POST',
-    headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify({ clientKey: shop.clientUrl.slice('memdb://'.length, shop.clientUrl.indexOf('@')) }),
-  });
-  const headers = { Authorization: `Bearer ${((await login.json()) as { token: string }).token}` };
+  const headers = await loginHeaders(manager.url, shop.clientUrl);
   const put = await fetch(`${manager.url}/v1/kv/shop:${name('http')}`, { method: 'PUT', headers, body: value('http') });
   t.true(put.ok, await put.text());
   const keyValue = createClient(KeyValue, createGrpcTransport({ baseUrl: manager.grpcUrl }));

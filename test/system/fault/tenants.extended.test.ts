@@ -2,9 +2,8 @@ import { connect, keyOf, MemDbError } from '@memdb/client';
 import test from 'ava';
 import { type Books, Tenants } from '../../../examples/tenants.js';
 import { all } from '../../client/support/client-stage.js';
-import { runMemDb, temporaryDirectory } from '../e2e/memdb-process.js';
+import { clusterWithApplication } from './application-cluster.js';
 import { deadlineMs, within } from './events.js';
-import { RealCluster } from './real-cluster.js';
 
 const TENANTS = Number(process.env.TENANTS ?? 10_000);
 const [NODES, CALLERS] = [6, 50];
@@ -27,15 +26,10 @@ async function forEachTenant(
 
 test('the books of many tenants are exact after a kill and a join, and one that was dropped is restored alone', async (t) => {
   t.timeout(20 * deadlineMs);
-  const cluster = await RealCluster.start(t, { nodes: NODES + 1, initialMembers: NODES, hasApplications: true });
-  const environment = { MEMDB_URL: cluster.url('admin'), MEMDB_AUTH_KEYS_FILE: cluster.keysFile };
-  const directory = temporaryDirectory(t);
-  const memdb = async (...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await runMemDb(t, [...words, '--timeout', '60s'], { directory, environment });
-    t.is(code, 0, stderr);
-    return `${stdout}`;
-  };
-  const { clientUrl } = JSON.parse(await memdb('app', 'create', 'billing', '--memory', '256MiB', '--json'));
+  const { cluster, clientUrl, memdb } = await clusterWithApplication(t, 'billing', {
+    nodes: NODES + 1,
+    initialMembers: NODES,
+  });
   await using db = await connect(clientUrl);
   const tenants = new Tenants(db);
 
