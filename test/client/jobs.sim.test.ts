@@ -208,6 +208,17 @@ staged(
   },
 );
 
+staged('a renewal that finds the lease lost amid finish leaves no rejection unhandled', {}, async (t, stage) => {
+  const other = await clientOn(stage.cluster, 'other');
+  const failure = Promise.withResolvers<unknown>();
+  const slowly = (job: Job) => job.finish(() => stage.pause(1000));
+  await using _ = stage.db.work(hooks, slowly, { leaseMs: 600, onError: failure.resolve });
+  await other.space('acme').enqueue(hooks, { n: 1 });
+  await stage.pause(100);
+  await other.space('acme').drop();
+  t.like(await failure.promise, { code: 'lease-lost' });
+});
+
 staged('a job that outlasts timeoutMs is aborted, and one that never ends frees its place', {}, async (t, stage) => {
   const once = queue('once', Hook, { attempts: 1 });
   for (const n of [1, 2]) await stage.db.space('acme').enqueue(once, { n });

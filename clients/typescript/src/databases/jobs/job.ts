@@ -93,7 +93,7 @@ export class RunningJob<Data> implements Job<Data> {
   }
 
   async finish<Result>(work?: Work<Result>, options?: OperationOptions): Promise<Result> {
-    if (this.#open?.size) throw badArgument('finish ends the job, so await each once, and call finish only one time.');
+    if (this.isCommitting) throw badArgument('finish ends the job, so await each once, and call finish only one time.');
     this.#checkCall('finish', work ?? (() => {}));
     const finishing = this.space.transaction((tx) => {
       this.#host.leases.finishIn(tx, this.#taken);
@@ -140,6 +140,11 @@ export class RunningJob<Data> implements Job<Data> {
   /** Whether `finish` has committed. */
   get isFinished(): boolean {
     return this.#isFinished;
+  }
+
+  /** Whether a call of `finish` or `once` is under way. */
+  get isCommitting(): boolean {
+    return Boolean(this.#open?.size);
   }
 
   /** Waits for the calls that the handler has not awaited, since the job must not end without their writes. Undefined if there are none. */

@@ -204,7 +204,7 @@ export class Worker {
       const { job, state } = running;
       running.state = 'lost';
       // Its `finish` may be under way.
-      if (state === 'lost' || job.isFinished || job.settle() !== undefined) continue;
+      if (state === 'lost' || job.isFinished || job.isCommitting) continue;
       const error = new MemDbError(
         'lease-lost',
         'This attempt has lost its lease. The job runs again, unless it was deleted.',
