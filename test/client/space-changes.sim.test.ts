@@ -1,5 +1,5 @@
 import { type ChangesBatch, jsonOfChanges, queue, type Space } from '@memdb/client';
-import { all, pinsIn, staged } from './support/staged.js';
+import { all, beforeUpgrade, pinsIn, staged } from './support/staged.js';
 
 const shown = ({ cleared, puts, isWhole }: ChangesBatch): string =>
   [
@@ -134,4 +134,21 @@ staged('a batch has binary keys, collections and expiries, also as JSON', {}, as
   t.throws(() => acme.changes({ from: token } as object), { code: 'bad-request', message: /since/ });
   // The token of another prefix gets everything anew.
   t.deepEqual((await all(acme.changes({ since: token, prefix: 'h' }))).map(shown), ['(,) h=undefined .']);
+});
+
+const { options, upgrade } = beforeUpgrade();
+staged('a job or an expiry changes no key of a space that has no marks yet', options, async (t, stage) => {
+  const writes = [(space: Space) => space.enqueue(queue('hooks'), 1), (space: Space) => space.expire({ ttlMs: 9e6 })];
+  for (const at of writes.keys()) await stage.db.space(`old${at}`).set('a', '1');
+  await upgrade(stage);
+  for (const [at, write] of writes.entries()) {
+    const space = stage.db.space(`old${at}`);
+    const { follow } = follower(space);
+    await follow();
+    await write(space);
+    t.deepEqual((await follow()).map(shown), ['.']);
+    await space.delete('a');
+    await space.set('b', '2');
+    t.deepEqual((await follow()).map(shown), ['(,) b=2 .']);
+  }
 });

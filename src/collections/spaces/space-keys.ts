@@ -76,6 +76,11 @@ export class SpaceKeys extends DatabaseKeys {
     return this.#facts.marked !== undefined || capabilitiesOf(this.format).markedSpaces;
   }
 
+  /** Whether the next change gives it its first marks. */
+  get awaitsMarks(): boolean {
+    return this.#facts.marked === undefined && this.writesMarks;
+  }
+
   /** Changes after this version have a higher mark. It is -1 if some of them may have none. */
   markOf(version: number): number {
     const { firstVersion, versionFloor } = this.#facts;
@@ -123,7 +128,7 @@ export class SpaceKeys extends DatabaseKeys {
     const facts = this.#facts;
     undo.add(SpaceKeys.#takeTreeBack, this, tree.freeze(), facts, undefined);
     if (facts.firstVersion === 0) this.#facts = { ...facts, firstVersion: version, baseVersion: version };
-    if (facts.marked === undefined && this.writesMarks)
+    if (this.awaitsMarks)
       this.#facts = { ...this.#facts, baseVersion: this.#unmarkedVersion, marked: { lastGap: 0, indexEntries: 0 } };
     tree.versionMark = this.#facts.marked === undefined ? 0 : this.markOf(version);
     tree.gapMark = tree.longestPageBytes = 0;

@@ -121,6 +121,13 @@ export class Space extends AtomicDatabase {
       this.expiresAtMs = before;
     });
     this.expiresAtMs = expiresAtMs;
+    this.#touchBesideKeys();
+  }
+
+  /** Until a space has marks, each of its stamps counts as a change of all keys. So a write that changes none begins them too. */
+  #touchBesideKeys(): void {
+    const { keys } = this;
+    if (keys.count !== 0 && keys.awaitsMarks) keys.beginChange(this.version, this.undoLog);
     this.touch();
   }
 
@@ -139,7 +146,7 @@ export class Space extends AtomicDatabase {
   /** Lets `run` change the jobs of a queue. */
   editQueue<Result>(name: string, run: (queue: SpaceQueue) => Result): Result {
     this.jobs ??= new SpaceJobs(this.pages);
-    return this.jobs.edit(name, this.nowMs, this.undoLog, run, () => this.touch());
+    return this.jobs.edit(name, this.nowMs, this.undoLog, run, () => this.#touchBesideKeys());
   }
 
   /** No version of a space returns, and its identity tells it from all others. The ids of a space ascend. */
@@ -151,7 +158,7 @@ export class Space extends AtomicDatabase {
   keepReceipt(receipt: Receipt): void {
     this.jobs ??= new SpaceJobs(this.pages);
     this.jobs.keep(receipt, this.undoLog);
-    this.touch();
+    this.#touchBesideKeys();
   }
 
   override removeExpired(most: number, fuel?: number): void {
