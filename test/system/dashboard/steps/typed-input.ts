@@ -140,10 +140,11 @@ export function testTypedInput(): void {
     await press('Find new counters');
     t.is(await copied(page.getByRole('row', { name: 'copies › 1' })), keyOf('copies', 1));
     await shop.db.claimPeriod('report', 3_600_000);
+    await visit(`${SHOP}?key=report:period`);
+    await button('Delete the key').waitFor();
+    t.is(await copied(page.getByRole('region', { name: 'Key', exact: true })), 'report:period');
     await visit(`${SHOP}?tab=locks&prefix=report`);
-    const claim = page.getByRole('row', { name: 'report:period' });
-    t.is(await copied(claim), 'report:period');
-    t.regex(await claim.innerText(), /^report:period\s*period\s.*claimed the period from .*\d\d:\d\d:\d\d, /s);
+    await shown('0 held locks.');
   });
 
   inBrowser('on a phone a row keeps its name beside an expiry, and the focus stays below the top bar', async (t) => {
