@@ -2,7 +2,7 @@ import { type Job, type MemDbError, queue, type Worker } from '@memdb/client';
 import { ONCE_MS } from '@memdb/protocol';
 import { z } from 'zod';
 import type { BackupStage } from '../backup/backup-stage.js';
-import { clientOn } from './support/client-stage.js';
+import { clientOn, proposerOf } from './support/client-stage.js';
 import { all, beforeUpgrade, staged } from './support/staged.js';
 
 const Hook = z.object({ n: z.number() });
@@ -427,5 +427,21 @@ staged(
       (await all(acme.jobs(slow).list('waiting'))).map(({ data }) => data),
       [50, 1, 40, 3],
     );
+  },
+);
+
+staged(
+  'a worker that cannot reach the proposer of a busy space gets its job from another node',
+  { nodes: 3 },
+  async (t, stage) => {
+    const { db, cluster, world } = stage;
+    const acme = db.space('acme');
+    await acme.enqueue(hooks, { n: 1 });
+    await using other = await clientOn(cluster, 'worker');
+    world.cut(await proposerOf(db, cluster, 'acme'), 'worker');
+    let hasRun = false;
+    other.work(hooks, () => (hasRun = true), quiet);
+    for (let writes = 0; writes < 100 && !hasRun; writes++, await stage.pause(200)) await acme.set('k', `${writes}`);
+    t.true(hasRun);
   },
 );

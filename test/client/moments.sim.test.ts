@@ -1,6 +1,7 @@
-import type { Space } from '@memdb/client';
+import { keyOf, type Space, table } from '@memdb/client';
 import { PIN_MS } from '@memdb/protocol';
 import type { BackupStage } from '../backup/backup-stage.js';
+import { asOtherTask } from './support/client-stage.js';
 import { all, beforeUpgrade, pinningNode, pinsIn, staged } from './support/staged.js';
 
 const nameOf = (at: number): string => `k${String(at).padStart(5, '0')}`;
@@ -224,4 +225,39 @@ staged('only a space promises one moment', {}, async (t, { db }) => {
     db.database(16).transaction((tx) => all(tx.range())),
     { code: 'not-supported', message: /Use a space/ },
   );
+});
+
+staged('a loop that its signal has ended leaves no pin', LARGE, async (t, stage) => {
+  const large = await largeSpace(stage);
+  for (const open of [
+    (signal: AbortSignal) => large.range({ signal }),
+    (signal: AbortSignal) => large.changes({ signal }),
+    (signal: AbortSignal) => large.changes({ signal, live: true }),
+  ]) {
+    const stopper = new AbortController();
+    const loop = async (): Promise<void> => {
+      for await (const _ of open(stopper.signal)) {
+        if (!stopper.signal.aborted) t.is(pinsIn(stage), 1);
+        stopper.abort();
+      }
+    };
+    await t.throwsAsync(loop, { code: 'aborted' });
+    await stage.pause(100);
+    t.is(pinsIn(stage), 0);
+  }
+});
+
+staged('a run on a pinned root gets an index that is built meanwhile', {}, async (t, { db }) => {
+  const acme = db.space('acme');
+  await acme.setMany(NAMES.map((_, id) => [keyOf('ticket', id), '{"status":"open"}']));
+  let runs = 0;
+  const count = acme.transaction(async (tx) => {
+    await tx.get('a');
+    if (++runs === 1) await asOtherTask(() => acme.set('a', 'changed'));
+    return tx
+      .table(table('ticket', undefined, { byStatus: ['status'] }))
+      .by('byStatus', 'open')
+      .count();
+  });
+  t.deepEqual([await count, runs], [NAMES.length, 2]);
 });

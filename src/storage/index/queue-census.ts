@@ -82,15 +82,18 @@ export class QueueCensus {
 
   #update({ due, troubled }: ListedQueue, space: ListedSpace, facts: QueueFacts): void {
     const firstMs = firstWorkMsOf(facts);
+    // Other writes must not keep a replica from offering the jobs that nobody has taken.
+    space.isPassedOver &&=
+      facts.asked === space.asked && firstMs !== 0 && firstMs <= space.wakeMs && space.heapAt !== -1;
     this.#left.delete(space);
     space.offered = Math.max(0, Math.min(facts.ready, space.offered - Math.max(0, facts.asked - space.asked)));
     space.asked = facts.asked;
     space.ready = facts.ready;
     space.dueMs = facts.dueMs;
     space.stoppedDueMs = facts.stoppedDueMs;
-    space.isPassedOver = false;
     if (facts.failed + facts.held === 0) troubled.delete(space);
     else troubled.add(space);
+    if (space.isPassedOver) return;
     if (firstMs === 0) due.remove(space);
     else if (facts.ready === 0) due.wakeAt(space, firstMs);
     else if (space.offered < facts.ready || space.heapAt === -1) due.lineUp(space, firstMs);

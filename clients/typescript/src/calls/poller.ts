@@ -59,7 +59,10 @@ export class Poller {
 
   /** Whether the watch is still running. Throws if the caller's abort signal has fired. */
   isActive(): boolean {
-    if (!this.isEnded && this.#signal?.aborted === true) throw abortedBeforeStartError(this.#signal);
+    if (!this.isEnded && this.#signal?.aborted === true) {
+      this.#stopper.abort();
+      throw abortedBeforeStartError(this.#signal);
+    }
     return !this.isEnded;
   }
 

@@ -72,6 +72,7 @@ export class TransactionReads {
   #snapshot: number | undefined;
   #unsent: Read[] = [];
   #wantsPin: boolean;
+  #isEnded = false;
   #pin: Pin | undefined = undefined;
 
   /** With `wantsPin`, the first request pins the root, and no writer can make the later ones conflict. */
@@ -107,6 +108,12 @@ export class TransactionReads {
   }
 
   end(): void {
+    this.#isEnded = true;
+    this.unpin();
+  }
+
+  /** The further reads go to the present root, with their guard. */
+  unpin(): void {
     this.#wantsPin = false;
     this.#pin?.release();
     this.#pin = undefined;
@@ -160,9 +167,8 @@ export class TransactionReads {
   }
 
   #goOnWithoutPin(reads: readonly Read[], error: unknown): void {
-    const isEnded = this.#pin === undefined;
-    this.end();
-    if (isOfPin(error) && !isEnded) this.#query(reads, true);
+    this.unpin();
+    if (isOfPin(error) && !this.#isEnded) this.#query(reads, true);
     else this.#fail(reads, error);
   }
 

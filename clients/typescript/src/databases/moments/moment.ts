@@ -16,9 +16,9 @@ export function keepRest(rows: number): Words {
 }
 
 /** The pin in a reply to `KEEP_SPACE` or `keepRest`, if the node has given one. */
-export function pinIn(root: RootKey, reply: RespValue | undefined): Pin | undefined {
+export function pinIn(root: RootKey, reply: RespValue | undefined, signal?: AbortSignal): Pin | undefined {
   const [, , node, id] = Array.isArray(reply) ? reply : [];
-  return typeof node === 'number' && typeof id === 'number' ? new Pin(root, node, id) : undefined;
+  return typeof node === 'number' && typeof id === 'number' ? new Pin(root, node, id, signal) : undefined;
 }
 
 /**
@@ -64,7 +64,7 @@ export class Moment {
     }
     const kept = reply.replies.at(-1) as RespValue;
     // After a command that has failed, the moment stays as it was.
-    if (errorIn(kept) === undefined) this.#note(kept, reply.stamp.counter);
+    if (errorIn(kept) === undefined) this.#note(kept, reply.stamp.counter, context.signal);
     return reply;
   }
 
@@ -79,8 +79,8 @@ export class Moment {
     this.#guard = undefined;
   }
 
-  #note(kept: RespValue, stampCounter: number): void {
-    const pin = pinIn(this.#root, kept);
+  #note(kept: RespValue, stampCounter: number, signal: AbortSignal | undefined): void {
+    const pin = pinIn(this.#root, kept, signal);
     if (pin !== undefined || kept === null) this.release();
     this.#pin ??= pin;
     if (!this.#isGuarded) return;

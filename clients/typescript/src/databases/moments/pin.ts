@@ -2,6 +2,7 @@ import { type MemDbError, PIN_MS, SpaceCommand } from '@memdb/protocol';
 import type { StepReply } from '../../calls/commands.js';
 import { Alarm } from '../../connection/alarm.js';
 import type { CallContext } from '../../request/call-context.js';
+import { onAbort } from '../../request/on-abort.js';
 import type { RootKey, Words } from '../root-key.js';
 
 const RENEWAL_MS: number = PIN_MS.idle / 3;
@@ -14,8 +15,10 @@ export class Pin {
   readonly #node: number;
   readonly #id: string;
   readonly #renewal: Alarm;
+  readonly #stopListening: (() => void) | undefined;
 
-  constructor(root: RootKey, node: number, id: number) {
+  /** It ends when the reader's `signal` fires, since a loop that has failed does not close its iterator. */
+  constructor(root: RootKey, node: number, id: number, signal: AbortSignal | undefined) {
     this.#root = root;
     this.#node = node;
     this.#id = `${id}`;
@@ -23,6 +26,8 @@ export class Pin {
     if (root.calls.isClosed) return;
     root.client.pins.add(this);
     this.#renewal.start(RENEWAL_MS, this.#renew);
+    this.#stopListening = onAbort(signal, () => this.release());
+    if (signal?.aborted) this.release();
   }
 
   /** Runs reads on the pinned root. Rejects with `snapshot-lost` if the node has ended the pin. */
@@ -47,6 +52,7 @@ export class Pin {
   /** Returns whether it was still held. */
   #forget(): boolean {
     this.#renewal.stop();
+    this.#stopListening?.();
     return this.#root.client.pins.delete(this);
   }
 
