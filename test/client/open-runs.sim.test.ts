@@ -1,3 +1,4 @@
+import { queue, type Space, table } from '@memdb/client';
 import test from 'ava';
 import { all, clientOn, failureOf, pass, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
@@ -14,6 +15,7 @@ for (const store of [16, SPACE]) {
         () => keys.setOf('s').size(),
         () => all(keys.range()),
         () => all(keys.entries()),
+        () => keys.watch().next(),
         () => keys.deleteRange({ prefix: 'a' }),
         () => keys.transaction((tx) => tx.get('a')),
         () => db.space('other').transaction(() => keys.get('a')),
@@ -72,4 +74,48 @@ test('other tasks, other clients and what outlives the function may use the spac
     await Promise.all([later, space.transaction(() => pass(cluster, 1000))]);
     t.deepEqual(await all(space.keys()), ['later', 'neighbour', 'task']);
     await neighbour.close();
+  }));
+
+test("a transaction's function uses the tables, jobs and changes of its space only through tx", (t) =>
+  withClient({}, async (db) => {
+    const users = table<{ mail: string }, { mail: string }, { mail: { unique: ['mail'] } }>('user', undefined, {
+      mail: { unique: ['mail'] },
+    });
+    const [mails, own, other] = [queue('mails'), db.space(SPACE), db.space('other')];
+    // Their indexes are not built yet.
+    for (const space of [own, other]) await space.json().set(users.keyOf(1), { mail: 'a' });
+    const reads: ((space: Space) => Promise<unknown>)[] = [
+      (space) => space.table(users).get(1),
+      (space) => space.table(users).by('mail', 'a').count(),
+      (space) => space.table(users).by('mail', 'a').first(),
+      (space) => all(space.table(users).range()),
+      (space) => space.jobs(mails).count(),
+      (space) => all(space.jobs(mails).list('waiting')),
+      (space) => all(space.changes()),
+      async (space) => {
+        await using changes = space.changes({ live: true });
+        return await changes.next();
+      },
+    ];
+    const writes: typeof reads = [
+      (space) => space.table(users).set(2, { mail: 'b' }),
+      (space) => space.table(users).update(1, () => ({ mail: 'c' })),
+      (space) => space.table(users).delete(1),
+      (space) => space.table(users).prepare(),
+      (space) => space.enqueue(mails, 1),
+      (space) => space.cancel(mails, 'key'),
+    ];
+    for (const call of [...reads, ...writes])
+      t.regex(await failureOf(own.transaction(() => call(own))), /^bad-request .*its own space/, `${call}`);
+    for (const call of writes)
+      t.regex(await failureOf(own.transaction(() => call(other))), /^bad-request .*another space/, `${call}`);
+    await own.transaction(async (tx) => {
+      for (const read of reads) await read(other);
+      t.is((await tx.table(users).by('mail', 'a').first())?.id, 1);
+      await tx.table(users).set(2, { mail: 'b' });
+      tx.enqueue(mails, 1);
+    });
+    const counts = (space: Space) => Promise.all([space.table(users).by('mail').count(), space.jobs(mails).count()]);
+    t.like(await counts(own), [2, { waiting: 1 }]);
+    t.like(await counts(other), [1, { waiting: 0 }]);
   }));

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.temporal" />
-import { keyOf } from '@memdb/client';
+import { keyOf, queue, table } from '@memdb/client';
 import test from 'ava';
 import { clientOn, cutOff, failureOf, pass, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
@@ -74,3 +74,27 @@ test('a Duration whose length varies, or is not above zero, is refused', (t) =>
 test('an Instant in a key is the Date of its millisecond', (t) => {
   t.is(keyOf('event', INSTANT), keyOf('event', DATE));
 });
+
+test('jobs and tables take an Instant for a Date, and a Duration for milliseconds', (t) =>
+  withClient({}, async (db, cluster) => {
+    const [space, mails] = [db.space(SPACE), queue<string>('mails', undefined, { backoffMs: SECOND })];
+    t.is(mails.backoffMs, 1000);
+    await space.enqueue(mails, 'soon', { delayMs: SECOND });
+    await space.transaction((tx) => tx.enqueue(mails, 'late', { at: INSTANT }));
+    const ran: string[] = [];
+    const worker = db.work(mails, ({ data }) => ran.push(data), { leaseMs: SECOND, timeoutMs: SECOND });
+    await pass(cluster, 500);
+    t.deepEqual(ran, []);
+    await pass(cluster, 2500);
+    t.deepEqual(ran, ['soon']);
+    await worker.stop(SECOND);
+    await using waiting = space.jobs(mails).list('waiting');
+    t.like((await waiting.next()).value, { data: 'late', at: DATE });
+
+    type Row = { at: string };
+    const rows = space.table(table<Row, Row, { at: ['at'] }>('event', undefined, { at: ['at'] }));
+    await rows.set(INSTANT, { at: '2040-01-01T00:00:00.000Z' });
+    const whole = Temporal.Instant.from('2040-01-01T00:00:00Z');
+    t.deepEqual((await rows.by('at', whole).first())?.id, DATE);
+    t.is(await rows.by('at').count({ start: whole, end: INSTANT }), 1);
+  }));

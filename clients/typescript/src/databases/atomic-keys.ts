@@ -225,6 +225,7 @@ export abstract class AtomicKeys implements Keyspace {
   watch(options?: WatchOptions): KeyWatch;
   watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
     const { calls, ports } = this.#root.client;
+    this.#root.checkCall(false);
     return new KeyWatch(calls, ports, checkWatchOfKeys(options), this.createWatchSource());
   }
 

@@ -49,6 +49,6 @@ export class OpenRun {
 }
 
 const ON_OWN_SPACE =
-  "a transaction's function has called the handle of its own space or database, which is no part of the transaction. Use tx, as in tx.get, tx.set and tx.range, or make the call before or after the transaction.";
+  "a transaction's function has called the handle of its own space or database, which is no part of the transaction. Use tx, as in tx.get, tx.set, tx.range, tx.table and tx.enqueue, or make the call before or after the transaction.";
 const WRITE_TO_OTHER_SPACE =
-  "a transaction's function has written to another space or database. That write would stay if the transaction fails, and be made again if it runs again. Make it after the transaction, or keep keys that change together in one space.";
+  "a transaction's function has written to another space or database. That write would stay if the transaction fails, and be made again if it runs again. Make it after the transaction or in a job (tx.enqueue), or keep keys that change together in one space.";

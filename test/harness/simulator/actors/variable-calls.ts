@@ -1,4 +1,13 @@
-import { type Client, type Database, type Keyspace, type ManyResult, MemDbError, type Space } from '@memdb/client';
+import {
+  type Client,
+  type Database,
+  type Keyspace,
+  type ManyResult,
+  MemDbError,
+  queue,
+  type Space,
+  table,
+} from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import type { SimRandom } from '../world/sim-random.js';
 
@@ -187,6 +196,38 @@ export function scoreVariable(db: Client | Keyspace, key: string): Variable<numb
     if (name === 'increment') return write(name, scores.increment('member', 1), (score) => [score + 1, score + 1]);
     const popped = scores.popMin().then((one) => one?.score);
     return write(name, popped, (score) => [score || undefined, 0]);
+  };
+  return { name: key, initial: 0, call };
+}
+
+type Row = { readonly text: string };
+const ROWS = table<Row, Row, { text: { unique: ['text'] } }>('row', undefined, { text: { unique: ['text'] } });
+const JOBS = queue('jobs');
+
+/** The only row of a table with a unique index. */
+export function rowVariable(space: Space, id: string): Variable<Text> {
+  const rows = space.table(ROWS);
+  const call = (random: SimRandom, next: string): Step<Text> => {
+    const name = random.pick(['get', 'set', 'setIfAbsent', 'delete'] as const);
+    if (name === 'set') return write<Text>(name, rows.set(id, { text: next }), () => [undefined, next]);
+    if (name === 'delete') return write<Text>(name, rows.delete(id), () => [undefined, undefined]);
+    if (name === 'setIfAbsent')
+      return write(name, rows.setIfAbsent(id, { text: next }), (text) => [text === undefined, text ?? next]);
+    const found = rows.get(id).then((row) => row?.text);
+    return read(name, found, (text) => text);
+  };
+  return { name: id, initial: undefined, call };
+}
+
+/** The number of waiting jobs with one key. */
+export function jobsVariable(space: Space, key: string): Variable<number> {
+  const call = (random: SimRandom, next: string): Step<number> => {
+    const name = random.pick(['append', 'append', 'skip', 'cancel'] as const);
+    if (name === 'cancel') return write(name, space.cancel(JOBS, key), (waiting) => [waiting, 0]);
+    const isStored = space.enqueue(JOBS, next, { key, ifWaiting: name }).then((id) => id !== undefined);
+    return write(name, isStored, (waiting) =>
+      name === 'skip' && waiting > 0 ? [false, waiting] : [true, waiting + 1],
+    );
   };
   return { name: key, initial: 0, call };
 }

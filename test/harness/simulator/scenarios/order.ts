@@ -5,8 +5,10 @@ import {
   counterVariable,
   FAILING_CALLS,
   hashVariable,
+  jobsVariable,
   listVariable,
   REPLICA_CALLS,
+  rowVariable,
   STRING_CALLS,
   type Step,
   scoreVariable,
@@ -151,7 +153,7 @@ class Run extends ClientRun {
 
   #variables(count: number): Variable[] {
     const [db, atomic] = [this.#db, this.#db.database(16)];
-    const { keepsFailures } = capabilitiesOf(this.#format);
+    const { keepsFailures, markedSpaces } = capabilitiesOf(this.#format);
     const plain = STRING_CALLS.filter((call) => call !== 'cas');
     const failing = keepsFailures ? FAILING_CALLS : [];
     const space = db.space(`space-${count}`);
@@ -175,6 +177,7 @@ class Run extends ClientRun {
       listVariable(space, `space-list-${count}`),
       hashVariable(keys, `${store}-hash-${count}`),
       scoreVariable(keys, `${store}-scores-${count}`),
+      ...(markedSpaces ? [rowVariable(space, `row-${count}`), jobsVariable(space, `jobs-${count}`)] : []),
     ] as Variable[];
   }
 

@@ -46,6 +46,7 @@ export class SpaceChanges implements AsyncIterableIterator<ChangesBatch, undefin
   /** Throws MemDbError for a bad option. */
   constructor(root: RootKey, options: ChangesOptions) {
     checkOptions('changes', options);
+    root.checkCall(false);
     const { since, live, values, timeoutMs, signal } = options;
     const token = typeof since === 'string' ? since.trim() : (since ?? '');
     if (typeof token !== 'string' || !TOKEN_TEXT.test(token))

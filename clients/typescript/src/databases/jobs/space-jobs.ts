@@ -109,7 +109,7 @@ export class SpaceJobs {
   }
 
   /** Iterates over the jobs in one state. Each page has its own moment. */
-  list(state: JobState, options?: OperationOptions): AsyncIterableIterator<ListedJob, undefined> {
+  list(state: JobState, options?: OperationOptions): AsyncIterableIterator<ListedJob, undefined> & AsyncDisposable {
     if (!JOB_STATES.includes(state))
       throw badArgument(`the state of a job is one of ${JOB_STATES.join(', ')}, not ${shownArgument(state)}.`);
     const query = this.#root.createSeries(contextOf(this.#root, options));

@@ -13,7 +13,7 @@ import type { Lookup } from '../moments/space-ranges.js';
 import type { RangeOptions } from '../ranges/range-options.js';
 import { RangeScan, type RangeSource, type ReadRow } from '../ranges/range-scan.js';
 import type { Words } from '../root-key.js';
-import type { Table, TableIndex } from './table.js';
+import type { RowId, Table, TableIndex } from './table.js';
 import type { FieldValue } from './table-types.js';
 
 /** A row of a table. */
@@ -132,7 +132,7 @@ export class IndexQuery<Output, Bound = NonNullable<FieldValue>> {
 export function rangeOfRows<Output>(
   table: Pick<Table, 'prefix' | 'keyOf'>,
   reads: Omit<RowReads<Output>, 'read'>,
-  options: RowRangeOptions<KeyPart>,
+  options: RowRangeOptions<RowId>,
 ): RangeScan<TableRow<Output>> {
   checkOptions('a range of rows', { ...checkedOptions(options), snapshot: undefined });
   const { prefix } = table;

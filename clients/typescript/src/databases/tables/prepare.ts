@@ -48,6 +48,7 @@ export async function prepareTable(
   options: PrepareOptions,
 ): Promise<PrepareReport> {
   checkOptions('prepare', options);
+  root.checkCall(true);
   const { prune, rewrite, ...limits } = options;
   const [prunes, rewrites] = [flagOf('prune', prune, false), flagOf('rewrite', rewrite, false)];
   const context = root.calls.context('this call', limits).with({ needsMarks: true });

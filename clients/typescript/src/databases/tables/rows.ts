@@ -4,7 +4,6 @@ import type { CasOptions, Key, OperationOptions } from '../../options.js';
 import type { CallContext } from '../../request/call-context.js';
 import { withIndexName } from '../../request/index-errors.js';
 import { refuseAsText } from '../../request/no-text.js';
-import type { KeyPart } from '../../request/part-text.js';
 import { runCall } from '../../request/tracing.js';
 import { atomicValues, replaceCommand, setCommand } from '../atomic-values.js';
 import type { JsonCodec, Updater } from '../json-codec.js';
@@ -17,7 +16,7 @@ import type { ValueStore } from '../value-store.js';
 import { afterBuild } from './index-builds.js';
 import { IndexQuery, type RowRangeOptions, type RowReads, rangeOfRows, type TableRow } from './index-query.js';
 import { type PrepareOptions, type PrepareReport, prepareTable } from './prepare.js';
-import type { Table } from './table.js';
+import type { RowId, Table } from './table.js';
 import type { BoundAfter, FirstOf, IndexValues } from './table-types.js';
 
 /** What the handles of a table have in common, in a space and in a transaction. */
@@ -35,7 +34,7 @@ export abstract class RowQueries<Output, Input, Named> {
   }
 
   /** Iterates over the rows in the order of their ids, which `start` and `end` bound. It leaves out keys with further parts, and collections. */
-  range(options: RowRangeOptions<KeyPart> = {}): RangeScan<TableRow<Output>> {
+  range(options: RowRangeOptions<RowId> = {}): RangeScan<TableRow<Output>> {
     return rangeOfRows(this.#table, this.#reads, options);
   }
 
@@ -84,17 +83,17 @@ export class Rows<Output, Input = Output, Named = unknown> extends RowQueries<Ou
   }
 
   /** Returns undefined if the row is absent. Fails with `wrong-type` if its value does not match the schema. */
-  get(id: KeyPart, options?: OperationOptions): Promise<Output | undefined> {
+  get(id: RowId, options?: OperationOptions): Promise<Output | undefined> {
     return this.#call('get', id, (key) => this.#values.get(key, options));
   }
 
   /** Stores a whole row. Fails with `duplicate`, and writes nothing, if another row has its values in a unique index. */
-  set(id: KeyPart, value: Input, options?: CasOptions): Promise<void> {
+  set(id: RowId, value: Input, options?: CasOptions): Promise<void> {
     return this.#call('set', id, (key) => this.#values.set(key, value, options));
   }
 
   /** Like `set`, but only if the row is absent. Returns whether it has stored the row. */
-  setIfAbsent(id: KeyPart, value: Input, options?: CasOptions): Promise<boolean> {
+  setIfAbsent(id: RowId, value: Input, options?: CasOptions): Promise<boolean> {
     return this.#call('setIfAbsent', id, (key) => this.#values.setIfAbsent(key, value, options));
   }
 
@@ -103,12 +102,12 @@ export class Rows<Output, Input = Output, Named = unknown> extends RowQueries<Ou
    *
    * @example await rows.update(7, (ticket) => ({ ...ticket, status: 'closed' }));
    */
-  update(id: KeyPart, change: Updater<Output, Input>, options?: CasOptions): Promise<Output> {
+  update(id: RowId, change: Updater<Output, Input>, options?: CasOptions): Promise<Output> {
     return this.#call('update', id, (key) => this.#values.update(key, change, options));
   }
 
   /** Deletes a row. It waits for no index, and works in a full application. */
-  delete(id: KeyPart, options?: OperationOptions): Promise<void> {
+  delete(id: RowId, options?: OperationOptions): Promise<void> {
     return this.#call('delete', id, (key) => this.#values.delete(key, options));
   }
 
@@ -125,7 +124,7 @@ export class Rows<Output, Input = Output, Named = unknown> extends RowQueries<Ou
     );
   }
 
-  #call<Result>(name: string, id: KeyPart, run: (key: string) => Promise<Result>): Promise<Result> {
+  #call<Result>(name: string, id: RowId, run: (key: string) => Promise<Result>): Promise<Result> {
     try {
       const key = this.#table.keyOf(id);
       return runCall(`table.${name}`, key, this.#root.store, () => run(key));

@@ -1,11 +1,15 @@
 import { INDEX_LIMITS, SpaceCommand } from '@memdb/protocol';
 import { keyOf, prefixOf } from '../../key-parts.js';
+import type { Instant } from '../../options.js';
 import { badArgument } from '../../request/failures.js';
 import { type KeyPart, SEPARATOR } from '../../request/part-text.js';
 import { byteLength } from '../../request/text.js';
 import { JsonCodec, type StandardSchema } from '../json-codec.js';
 import type { Words } from '../root-key.js';
 import type { Indexes, NoIndexes } from './table-types.js';
+
+/** What a call takes as the id of a row. An instant is read back as a `Date`. */
+export type RowId = KeyPart | Instant;
 
 /** One index of a table. */
 export interface TableIndex {
@@ -48,7 +52,7 @@ export class Table<Output = unknown, Input = Output, Named = unknown> {
   }
 
   /** The key of a row, for the calls on keys. Throws MemDbError for a bad id. */
-  keyOf(id: KeyPart): string {
+  keyOf(id: RowId): string {
     if (this.prefix.endsWith(SEPARATOR)) return this.prefix + keyOf(id);
     const isText = typeof id === 'string' || typeof id === 'bigint' || Number.isSafeInteger(id);
     if (isText && id !== '' && !`${id}`.includes(':')) return this.prefix + id;

@@ -1,10 +1,9 @@
 import type { CasOptions } from '../../options.js';
-import type { KeyPart } from '../../request/part-text.js';
 import type { Updater } from '../json-codec.js';
 import type { JsonTransaction } from '../json-transaction.js';
 import type { RowReads } from './index-query.js';
 import { RowQueries } from './rows.js';
-import type { Table } from './table.js';
+import type { RowId, Table } from './table.js';
 
 type Expiry = Pick<CasOptions, 'ttlMs' | 'expiresAt'>;
 
@@ -26,25 +25,25 @@ export class TransactionRows<Output, Input = Output, Named = unknown> extends Ro
     this.#onWrite = onWrite;
   }
 
-  get(id: KeyPart): Promise<Output | undefined> {
+  get(id: RowId): Promise<Output | undefined> {
     return this.#values.get(this.#table.keyOf(id));
   }
 
   /** Stores a whole row at the commit, which checks the unique indexes after all its writes. See `JsonTransaction.set`. */
-  set(id: KeyPart, value: Input, expiry?: Expiry): void | Promise<void> {
+  set(id: RowId, value: Input, expiry?: Expiry): void | Promise<void> {
     const validated = this.#values.set(this.#table.keyOf(id), value, expiry);
     this.#onWrite();
     return validated;
   }
 
   /** Stores what `change` makes of the row at the commit, and returns it. Await it. */
-  update(id: KeyPart, change: Updater<Output, Input>, expiry?: Expiry): Promise<Output> {
+  update(id: RowId, change: Updater<Output, Input>, expiry?: Expiry): Promise<Output> {
     const updated = this.#values.update(this.#table.keyOf(id), change, expiry);
     this.#onWrite();
     return updated;
   }
 
-  delete(id: KeyPart): void {
+  delete(id: RowId): void {
     this.#values.delete(this.#table.keyOf(id));
   }
 }
