@@ -1,3 +1,5 @@
+import { CallOrder, judgeAnswer } from '@memdb/client/parts/order/call-order.js';
+import { Domain, Kind, OrderedCall } from '@memdb/client/parts/order/place.js';
 import { type MemDbErrorOptions, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { FakeWorld } from '../harness/support/fake-world.js';
@@ -189,4 +191,20 @@ test('with thousands of writes in flight, each still goes to the first replica o
     new Set(fake.cluster.requests.map(({ key, server }) => `${key} at ${fake.cluster.servers.indexOf(server)}`)).size,
     keys.length,
   );
+});
+
+test('a call that comes back waits for a read that has followed it past a stranded call, and outdates that read', (t) => {
+  const [order, link] = [new CallOrder(), { isReady: true, isAvoided: false }];
+  const [add, stranded, read] = [Kind.add, Kind.add, Kind.read].map((kind) => new OrderedCall(kind));
+  for (const call of [add, stranded, read]) order.enter(call, Domain.key, 1, call.kind);
+  order.depart(add, link, true);
+  order.strand(stranded);
+  t.is(order.admit(read, link, 0), link);
+  order.depart(read, link, true);
+  order.comeBack(add);
+  order.end(stranded, true);
+  t.is(order.admit(add, link, 0), undefined);
+  t.is(judgeAnswer(read, undefined), 'stale');
+  order.comeBack(read);
+  t.is(order.admit(add, link, 0), link);
 });

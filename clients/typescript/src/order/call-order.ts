@@ -137,7 +137,7 @@ export class CallOrder {
       this.#leaveLink(place, queue);
       if (queue.domain !== Domain.key) continue;
       if (queue.onTheirWay === 0) this.#wakeFrom(queue.first);
-      else queue.isDisturbed ||= call.isInDoubt || place.later?.call.link !== undefined;
+      else queue.isDisturbed ||= call.isInDoubt || unstrandedFrom(place.later)?.call.link !== undefined;
       this.#outdateFollowers(place);
     }
     call.link = undefined;
@@ -194,13 +194,13 @@ export class CallOrder {
   }
 
   #wakeFrom(first: Place | undefined): void {
-    let place = first;
-    while (place?.call.isStranded === true) place = place.later;
+    const place = unstrandedFrom(first);
     if (place?.call.isWaiting === true) this.schedule(place.call);
   }
 
   #outdateFollowers({ later: first }: Place): void {
-    for (let later = first; later?.call.link !== undefined && !later.call.isStale; later = later.later) {
+    let later = unstrandedFrom(first);
+    for (; later?.call.link !== undefined && !later.call.isStale; later = unstrandedFrom(later.later)) {
       later.call.isStale = true;
       this.#wakeFrom(later);
     }
@@ -306,6 +306,13 @@ function aheadOf({ kind, earlier }: Place): Place | undefined {
   while (ahead?.call.isStranded === true && kind !== Kind.alone && (kind === Kind.read || ahead.kind === Kind.add))
     ahead = ahead.earlier;
   return ahead;
+}
+
+/** The calls behind a stranded one follow the call before that. */
+function unstrandedFrom(first: Place | undefined): Place | undefined {
+  let place = first;
+  while (place?.call.isStranded === true) place = place.later;
+  return place;
 }
 
 function writeAheadOf({ earlier }: Place): Place | undefined {
