@@ -19,6 +19,8 @@ type Shape = Pick<CallsSetup, 'call'> &
   Partial<Pick<CallsSetup, 'callers' | 'clients' | 'isApart'>> & {
     readonly front?: 'http' | 'grpc';
     readonly isJava?: true;
+    /** Its only peer is the TypeScript client, on the same nodes. */
+    readonly isBesideTypeScript?: true;
   };
 
 /** A load, and the least multiple of Valkey's rate that it is to reach, with its title in the chart. The peer of gRPC is etcd. */
@@ -65,6 +67,12 @@ const CALLS: Readonly<Record<string, Load>> = {
   'java-get': [{ call: 'get', isJava: true }],
   'java-cas': [{ call: 'cas', isJava: true }],
   'java-lock': [{ call: 'lock', isJava: true }],
+  'java-space-get': [{ call: 'space-get', isJava: true, isBesideTypeScript: true }, 0.8, 'get in a space, from Java'],
+  'java-transaction': [
+    { call: 'space-transaction', isJava: true, isBesideTypeScript: true },
+    0.8,
+    'a transaction, from Java',
+  ],
 };
 const LOADS: Readonly<Record<string, Load>> = {
   ...CALLS,
@@ -80,6 +88,7 @@ const LOADS: Readonly<Record<string, Load>> = {
 };
 const CHOICES = { loads: Object.keys(LOADS), peers: ['valkey', 'etcd', 'application', 'tls', 'encryption'] };
 const CALLERS = 64;
+const TYPESCRIPT = 'TypeScript';
 const COMPILED_SECONDS = 15;
 /** Each load and store has so many key numbers to itself. */
 const KEYS_OF_LOAD = 100_000;
@@ -102,15 +111,16 @@ export const calls: Part = {
     const stores = await startStores(context);
     const traffic = new Traffic();
     for (const load of chosen(context.options.choices, CHOICES, 'loads')) {
-      const [{ call, front, isJava }] = LOADS[load];
+      const [{ call, front, isJava, isBesideTypeScript }] = LOADS[load];
       const able = stores.filter(({ library, checkout }) => {
         if (call === 'hot-update') return library === 'memdb';
         // The other build may be from before spaces, and its Java client is not built.
         if ((call === 'space-get' || isJava) && checkout !== undefined) return false;
         return library !== 'etcd3' || !(call in STRUCTURE_CALLS);
       });
+      const sides = isBesideTypeScript ? [stores[0], { ...stores[0], name: TYPESCRIPT }] : able;
       await attempt(context, load, () =>
-        front === undefined ? measureLoad(context, load, able, traffic) : measureFronts(context, load, able, traffic),
+        front === undefined ? measureLoad(context, load, sides, traffic) : measureFronts(context, load, able, traffic),
       );
     }
     context.notes.push(...traffic.notes);
@@ -207,8 +217,8 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
   const [shape, least, title = load] = LOADS[load];
   const common = { callers: CALLERS, clients: 1, isApart: false, firstKey: KEYS_OF_LOAD * CHOICES.loads.indexOf(load) };
   context.progress(load);
-  const sides = stores.map(({ library, url, checkout, peer }): Side => {
-    const start = shape.isJava && library === 'memdb' ? startJavaCalls : startCalls;
+  const sides = stores.map(({ name, library, url, checkout, peer }): Side => {
+    const start = shape.isJava && library === 'memdb' && name !== TYPESCRIPT ? startJavaCalls : startCalls;
     const generator = start(context.children, { ...common, ...shape, library, url, checkout });
     return { pids: peer.pids, generator };
   });
@@ -221,8 +231,8 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
   const [memdb, ...others] = results;
   for (const [at, peer] of others.entries()) {
     const { name } = stores[at + 1];
-    const target =
-      name === (shape.front === 'grpc' ? 'etcd' : 'Valkey') && least !== undefined ? atLeast(least) : undefined;
+    const isRival = name === TYPESCRIPT || name === (shape.front === 'grpc' ? 'etcd' : 'Valkey');
+    const target = isRival && least !== undefined ? atLeast(least) : undefined;
     context.rows.push(rowOfRounds(target ? title : `${load} / ${name}`, name, { memdb, peer }, target));
   }
   for (const [at, all] of results.entries()) traffic.add(load, stores[at].name, all);

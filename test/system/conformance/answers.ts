@@ -1,6 +1,7 @@
 import {
   appendScanKey,
   appendWatchedVersion,
+  BodyWriter,
   Consistency,
   encodeCasReply,
   encodeChangeReply,
@@ -14,8 +15,10 @@ import {
   writeWatchReplyHead,
 } from '@memdb/protocol';
 import type { FakeRequest } from '../../harness/support/fake-server.js';
+import { commandsReply, pageOf } from './space-answers.js';
 
 const STAMP = { counter: 2000, node: 1 };
+const LISTED_SPACE = 6;
 const OLD = Buffer.from('old');
 
 /** Answers as a healthy node: the key held "old", a counter is 7, and the only existing key is "one". */
@@ -27,7 +30,8 @@ export function serve(request: FakeRequest): void {
 }
 
 /** Undefined for requests that the fake server handles by itself. */
-function bodyFor({ opcode, body }: FakeRequest): Uint8Array | undefined {
+function bodyFor(request: FakeRequest): Uint8Array | undefined {
+  const { opcode, body } = request;
   const out = new OutgoingBuffer();
   switch (opcode) {
     case Opcode.cas:
@@ -40,6 +44,14 @@ function bodyFor({ opcode, body }: FakeRequest): Uint8Array | undefined {
       return body[0] === Consistency.serial ? encodeSerialAddReply({ stamp: STAMP, value: 7n }) : undefined;
     case Opcode.counterGet:
       return Uint8Array.of(7, 0, 0, 0, 0, 0, 0, 0);
+    case Opcode.deleteMany:
+      return Buffer.concat([new BodyWriter().u32(body[2]).finish(), new Uint8Array(16 * body[2])]);
+    case Opcode.spaceQuery:
+    case Opcode.spacePinned:
+    case Opcode.spaceExecute:
+      return commandsReply(request);
+    case Opcode.range:
+      return pageOf(LISTED_SPACE, 'one');
     case Opcode.scan:
       appendScanKey(out, Buffer.from('one'));
       return encodeScanReply(undefined, 1, out.bytes.slice(0, out.end));

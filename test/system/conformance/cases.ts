@@ -5,6 +5,8 @@ export interface Case {
   readonly line: string;
   readonly operation: string;
   readonly timeoutMs: number;
+  /** The cluster's format. */
+  readonly format: number;
   readonly silentAfterMs: number;
   /** The setting that is turned off, or the empty string. */
   readonly without: string;
@@ -36,6 +38,7 @@ function caseOf(line: string): Case {
     operation,
     timeoutMs: word === 'within' ? Number(term) : LONG_TIMEOUT_MS,
     silentAfterMs: faults.includes('silence') ? SILENT_AFTER_MS : LONG_TIMEOUT_MS,
+    format: word === 'format' ? Number(term) : 10,
     without: word === 'without' ? term : '',
     key: `${operation}/ü`,
     nodes: Number(nodes),

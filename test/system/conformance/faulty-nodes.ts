@@ -17,6 +17,7 @@ import {
 import type { FakeCluster, FakeRequest } from '../../harness/support/fake-server.js';
 import { serve } from './answers.js';
 import type { Case } from './cases.js';
+import { commandsReply, offerNothing, offerOf } from './space-answers.js';
 
 /** Injects the faults of one case into its requests, and records the requests in the notation of cases.txt. */
 export class FaultyNodes {
@@ -28,6 +29,8 @@ export class FaultyNodes {
   readonly #ids: string[] = [];
   /** The node that has left a get or a set unanswered. It ignores pings too, since those stay with a node that answers those. */
   #silentNode = 0;
+  /** Once the case's one job is offered, the polls of its worker are not recorded. */
+  #hasOffered = false;
   #firstOpcode: number | undefined = undefined;
   /** A fault that is deferred until the next request. */
   #deferredFault: (() => void) | undefined = undefined;
@@ -35,13 +38,15 @@ export class FaultyNodes {
   constructor(cluster: FakeCluster, one: Case) {
     this.#cluster = cluster;
     this.#case = one;
+    cluster.format = one.format;
     cluster.values.set(Buffer.from(one.key).toString('latin1'), Buffer.from('old'));
     this.firstRequest = new Promise((resolve) => {
       for (const server of cluster.servers) {
         server.script = (request) => {
           if (request.opcode === Opcode.ping && this.#silentNode === server.number) return 'handled';
           if (request.opcode === Opcode.topology || request.opcode === Opcode.ping) return undefined;
-          this.#onRequest(request);
+          if (request.opcode === Opcode.jobOffers && this.#hasOffered) offerNothing(request);
+          else this.#onRequest(request);
           resolve();
           return 'handled';
         };
@@ -56,8 +61,7 @@ export class FaultyNodes {
     this.requests.push(this.#nameOf(request));
     this.#deferredFault?.();
     this.#deferredFault = undefined;
-    if (fault === undefined) serve(request);
-    else this.#injectFault(request, fault.replace(/\*$/, ''));
+    this.#injectFault(request, fault?.replace(/\*$/, '') ?? 'serve');
   }
 
   #injectFault(request: FakeRequest, fault: string): void {
@@ -68,7 +72,12 @@ export class FaultyNodes {
         if (request.opcode === Opcode.get || request.opcode === Opcode.set) this.#silentNode = request.server.number;
         return;
       case 'serve':
-        serve(request);
+        this.#hasOffered ||= request.opcode === Opcode.jobOffers;
+        if (request.opcode === Opcode.jobOffers) session.sendBody(request, offerOf(this.#case.key));
+        else serve(request);
+        return;
+      case 'reply':
+        session.sendBody(request, commandsReply(request, code));
         return;
       case 'mismatch':
         session.sendBody(
@@ -146,7 +155,8 @@ function refusalOf(fault: string): MemDbError {
 }
 
 function serialOf({ opcode, body }: FakeRequest): { id: OperationId | undefined; isRepeated: boolean } {
-  if (opcode === Opcode.scan || body[0] !== Consistency.serial) return { id: undefined, isRepeated: false };
+  if (opcode === Opcode.scan || opcode === Opcode.jobOffers || body[0] !== Consistency.serial)
+    return { id: undefined, isRepeated: false };
   const view = new DataView(body.buffer);
   if (opcode === Opcode.counterAdd) return decodeSerialAdd(body, view, 0, body.length);
   return decodeSerialRequest(body, view, 0, body.length, opcode === Opcode.cas, opcode !== Opcode.resolve);

@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { type Client, connect, MemDbError } from '@memdb/client';
 import type { Case } from './cases.js';
 import type { CallResult } from './run-cases.js';
+import { kindsOf, SPACE_OPERATIONS } from './typescript-spaces.js';
 
 type Operation = (db: Client, key: string, value: string) => Promise<unknown>;
 
@@ -14,6 +15,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   delete: (db, key) => db.delete(key),
   'get-many': async (db, key) => (await db.getMany([key]))[0].value,
   'set-many': async (db, key) => (await db.setMany([[key, 'new']]))[0].value,
+  'delete-many': async (db, key) => (await db.deleteMany([key, `${key}2`]))[0].value,
   add: (db, key) => db.counter(key).add(1n, { consistency: 'one' }),
   'counter-get': (db, key) => db.counter(key).get(),
   'serial-set': (db, key) => db.set(key, 'new', { consistency: 'serial' }),
@@ -27,11 +29,7 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
     for await (const key of db.keys()) keys.push(key);
     return keys.join(' ');
   },
-  watch: async (db, prefix) => {
-    const kinds: string[] = [];
-    for await (const { kind } of db.watch({ prefix })) if (kinds.push(kind) === 3) break;
-    return kinds.join(' ');
-  },
+  watch: (db, prefix) => kindsOf(db.watch({ prefix })),
 };
 
 export async function callTypeScript(
@@ -45,7 +43,11 @@ export async function callTypeScript(
     ...(without === '' ? {} : { [without]: false }),
   });
   while (db.stats.connections < nodes) await setTimeout(2);
-  const calls = operation.split('+').map((name, at) => resultText(OPERATIONS[name](db, key, String(at + 1))));
+  const calls = operation
+    .split('+')
+    .map((name, at) =>
+      resultText(OPERATIONS[name]?.(db, key, String(at + 1)) ?? SPACE_OPERATIONS[name](db.space(key), db)),
+    );
   return { result: (await Promise.all(calls)).join(', '), close: () => db.close() };
 }
 

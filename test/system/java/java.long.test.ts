@@ -15,6 +15,7 @@ import { isAlive, repository, temporaryDirectory } from '../e2e/memdb-process.js
 import { startJavaCaller } from './java-caller.js';
 import { type Built, build, compile, junit, run, SHORT_RUN, whatIsMissing } from './jdk.js';
 import { contendDuring } from './lock-contest.js';
+import { testBooks, testSpaces } from './spaces.js';
 
 const missing = whatIsMissing();
 const directory = mkdtempSync(join(tmpdir(), 'memdb-java-'));
@@ -49,7 +50,7 @@ javaTest(
 );
 
 javaTest('the standalone JUnit tests pass', async (t, built) => {
-  const selection = ['--select-package=memdb.client', '--exclude-classname=.*\\.(Cluster|Tls)Test'];
+  const selection = ['--select-package=memdb.client', '--exclude-classname=.*\\.(Cluster|Space|Worker|Tls)Test'];
   t.true((await junit(built, selection)) > 40);
 });
 
@@ -105,6 +106,16 @@ javaTest('the Java examples and failover tests pass against a real cluster', asy
   t.is(await db.get('shared/ö'), 'from Java');
 });
 
+javaTest(
+  'Java and TypeScript share spaces and jobs, and agree on the books of the help desk when a node is killed',
+  async (t, built) => {
+    const dev = await startDev(t, temporaryDirectory(t));
+    const url = `${dev.cluster().clientUrl}?timeout=60000`;
+    await testSpaces(t, built, url);
+    await testBooks(t, built, dev, url);
+  },
+);
+
 const MANUAL_PRINTS = [
   'Ada',
   'user:1',
@@ -113,6 +124,10 @@ const MANUAL_PRINTS = [
   '1',
   'mail',
   '5.0',
+  '90',
+  '{"status":"open"}',
+  'credit 90',
+  '{"ticket":7}',
   'true',
   'Optional[Grace]',
   '',

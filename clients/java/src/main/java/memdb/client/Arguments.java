@@ -107,12 +107,13 @@ final class Arguments {
     return key;
   }
 
-  private static long milliseconds(String name, Duration duration, long leastMs, long mostMs) {
+  static long milliseconds(String name, Duration duration, long leastMs, long mostMs) {
     if (given(name, duration).compareTo(Duration.ofMillis(leastMs)) >= 0
         && duration.compareTo(Duration.ofMillis(mostMs)) <= 0) {
       return duration.toMillis();
     }
     long days = Duration.ofMillis(mostMs).toDays();
-    throw Failures.badArgument(name + " must be from " + leastMs + " ms to " + days + " days, not " + duration + ".");
+    String most = days > 1 ? days + " days" : mostMs + " ms";
+    throw Failures.badArgument(name + " must be from " + leastMs + " ms to " + most + ", not " + duration + ".");
   }
 }

@@ -21,7 +21,7 @@ public final class AsyncHashOf<T> extends AsyncCollectionOf {
 
   /** As {@link HashOf#asBytes}. */
   public AsyncHashOf<byte[]> asBytes() {
-    return new AsyncHashOf<>(new HashCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new AsyncHashOf<>(new HashCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** As {@link HashOf#get}. */

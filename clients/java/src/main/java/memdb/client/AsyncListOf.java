@@ -20,7 +20,7 @@ public final class AsyncListOf<T> extends AsyncCollectionOf {
 
   /** As {@link ListOf#asBytes}. */
   public AsyncListOf<byte[]> asBytes() {
-    return new AsyncListOf<>(new ListCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new AsyncListOf<>(new ListCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** As {@link ListOf#pushFirst}. */

@@ -27,37 +27,37 @@ public final class AsyncMemDb {
     this.calls = calls;
   }
 
-  /** As {@link MemDb#get}. */
+  /** As {@link Keyspace#get}. */
   public CompletableFuture<Optional<String>> get(String key, Option... options) {
     return Call.futureOf(() -> calls.get(Arguments.bytes(key), options));
   }
 
-  /** As {@link MemDb#getBytes(String, Option...)}. */
+  /** As {@link Keyspace#getBytes(String, Option...)}. */
   public CompletableFuture<Optional<byte[]>> getBytes(String key, Option... options) {
     return Call.orRefusal(() -> getBytes(Arguments.bytes(key), options));
   }
 
-  /** As {@link MemDb#getBytes(byte[], Option...)}. */
+  /** As {@link Keyspace#getBytes(byte[], Option...)}. */
   public CompletableFuture<Optional<byte[]>> getBytes(byte[] key, Option... options) {
     return Call.futureOf(() -> calls.getBytes(key, options));
   }
 
-  /** As {@link MemDb#getVersion(String, Option...)}. */
+  /** As {@link Keyspace#getVersion(String, Option...)}. */
   public CompletableFuture<Version> getVersion(String key, Option... options) {
     return Call.orRefusal(() -> getVersion(Arguments.bytes(key), options));
   }
 
-  /** As {@link MemDb#getVersion(byte[], Option...)}. */
+  /** As {@link Keyspace#getVersion(byte[], Option...)}. */
   public CompletableFuture<Version> getVersion(byte[] key, Option... options) {
     return Call.futureOf(() -> calls.getVersion(key, options));
   }
 
-  /** As {@link MemDb#contains(String, Option...)}. */
+  /** As {@link Keyspace#contains(String, Option...)}. */
   public CompletableFuture<Boolean> contains(String key, Option... options) {
     return Call.orRefusal(() -> contains(Arguments.bytes(key), options));
   }
 
-  /** As {@link MemDb#contains(byte[], Option...)}. */
+  /** As {@link Keyspace#contains(byte[], Option...)}. */
   public CompletableFuture<Boolean> contains(byte[] key, Option... options) {
     return Call.futureOf(() -> calls.contains(key, options));
   }
@@ -72,59 +72,59 @@ public final class AsyncMemDb {
     return Call.futureOf(() -> calls.quorumGet(key, options));
   }
 
-  /** As {@link MemDb#set(String, String, Option...)}. */
+  /** As {@link Keyspace#set(String, String, Option...)}. */
   public CompletableFuture<Void> set(String key, String value, Option... options) {
     return Call.orRefusal(() -> set(Arguments.bytes(key), Arguments.valueBytes(value), options));
   }
 
-  /** As {@link MemDb#set(String, byte[], Option...)}. */
+  /** As {@link Keyspace#set(String, byte[], Option...)}. */
   public CompletableFuture<Void> set(String key, byte[] value, Option... options) {
     return Call.orRefusal(() -> set(Arguments.bytes(key), value, options));
   }
 
-  /** As {@link MemDb#set(byte[], byte[], Option...)}. */
+  /** As {@link Keyspace#set(byte[], byte[], Option...)}. */
   public CompletableFuture<Void> set(byte[] key, byte[] value, Option... options) {
     return Call.futureOf(() -> calls.set(key, value, options));
   }
 
-  /** As {@link MemDb#delete(String, Option...)}. */
+  /** As {@link Keyspace#delete(String, Option...)}. */
   public CompletableFuture<Void> delete(String key, Option... options) {
     return Call.orRefusal(() -> delete(Arguments.bytes(key), options));
   }
 
-  /** As {@link MemDb#delete(byte[], Option...)}. */
+  /** As {@link Keyspace#delete(byte[], Option...)}. */
   public CompletableFuture<Void> delete(byte[] key, Option... options) {
     return Call.futureOf(() -> calls.delete(key, options));
   }
 
-  /** As {@link MemDb#cas(String, String, String, Option...)}. */
+  /** As {@link Keyspace#cas(String, String, String, Option...)}. */
   public CompletableFuture<Boolean> cas(String key, String expected, String next, Option... options) {
     return Call.orRefusal(() ->
         cas(Arguments.bytes(key), Arguments.comparedBytes(expected), Arguments.valueBytes(next), options));
   }
 
-  /** As {@link MemDb#cas(byte[], byte[], byte[], Option...)}. */
+  /** As {@link Keyspace#cas(byte[], byte[], byte[], Option...)}. */
   public CompletableFuture<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option... options) {
     return Call.futureOf(() -> calls.cas(key, expected, next, options));
   }
 
-  /** As {@link MemDb#compareAndSet(String, String, String, Option...)}. */
+  /** As {@link Keyspace#compareAndSet(String, String, String, Option...)}. */
   public CompletableFuture<CasResult> compareAndSet(String key, String expected, String next, Option... options) {
     return Call.orRefusal(() ->
         compareAndSet(Arguments.bytes(key), Arguments.comparedBytes(expected), Arguments.valueBytes(next), options));
   }
 
-  /** As {@link MemDb#compareAndSet(byte[], byte[], byte[], Option...)}. */
+  /** As {@link Keyspace#compareAndSet(byte[], byte[], byte[], Option...)}. */
   public CompletableFuture<CasResult> compareAndSet(byte[] key, byte[] expected, byte[] next, Option... options) {
     return Call.futureOf(() -> calls.compareAndSet(key, expected, next, options));
   }
 
-  /** As {@link MemDb#change(String, Change, Option...)}. */
+  /** As {@link Keyspace#change(String, Change, Option...)}. */
   public CompletableFuture<ChangeResult> change(String key, Change change, Option... options) {
     return Call.orRefusal(() -> change(Arguments.bytes(key), change, options));
   }
 
-  /** As {@link MemDb#change(byte[], Change, Option...)}. */
+  /** As {@link Keyspace#change(byte[], Change, Option...)}. */
   public CompletableFuture<ChangeResult> change(byte[] key, Change change, Option... options) {
     return Call.futureOf(() -> calls.change(key, change, options));
   }
@@ -134,38 +134,38 @@ public final class AsyncMemDb {
     return Call.futureOf(() -> calls.resolve(operationId, options));
   }
 
-  /** As {@link MemDb#getMany}. */
+  /** As {@link Keyspace#getMany}. */
   public CompletableFuture<List<KeyResult<String>>> getMany(Collection<String> keys, Option... options) {
     return Call.futureOf(() -> calls.getMany(keys, options));
   }
 
-  /** As {@link MemDb#getManyBytes}. */
+  /** As {@link Keyspace#getManyBytes}. */
   public CompletableFuture<List<KeyResult<byte[]>>> getManyBytes(Collection<byte[]> keys, Option... options) {
     return Call.futureOf(() -> calls.getManyBytes(keys, options));
   }
 
-  /** As {@link MemDb#setMany}. */
+  /** As {@link Keyspace#setMany}. */
   public CompletableFuture<List<KeyResult<Void>>> setMany(Map<String, String> entries, Option... options) {
     return Call.futureOf(() -> calls.setMany(entries, options));
   }
 
-  /** As {@link MemDb#setManyBytes}. */
+  /** As {@link Keyspace#setManyBytes}. */
   public CompletableFuture<List<KeyResult<Void>>> setManyBytes(
       Collection<Map.Entry<byte[], byte[]>> entries, Option... options) {
     return Call.futureOf(() -> calls.setManyBytes(entries, options));
   }
 
-  /** As {@link MemDb#deleteMany}. */
+  /** As {@link Keyspace#deleteMany}. */
   public CompletableFuture<List<KeyResult<Void>>> deleteMany(Collection<String> keys, Option... options) {
     return Call.futureOf(() -> calls.deleteMany(keys, Arguments::bytes, options));
   }
 
-  /** As {@link MemDb#deleteManyBytes}. */
+  /** As {@link Keyspace#deleteManyBytes}. */
   public CompletableFuture<List<KeyResult<Void>>> deleteManyBytes(Collection<byte[]> keys, Option... options) {
     return Call.futureOf(() -> calls.deleteMany(keys, byte[]::clone, options));
   }
 
-  /** As {@link MemDb#deleteRange}. */
+  /** As {@link Keyspace#deleteRange}. */
   public CompletableFuture<Long> deleteRange(Range range, Option... options) {
     return Call.futureOf(() -> calls.deleteRange(range, options));
   }
@@ -230,7 +230,7 @@ public final class AsyncMemDb {
     return Call.futureOf(() -> calls.claimPeriod(name, period, options));
   }
 
-  /** As {@link MemDb#hash(String)}. An invalid key throws at once. */
+  /** As {@link Keyspace#hash(String)}. An invalid key throws at once. */
   public AsyncHashOf<String> hash(String key) {
     return hash(Arguments.bytes(key));
   }
@@ -240,7 +240,7 @@ public final class AsyncMemDb {
     return new AsyncHashOf<>(calls.hash(key));
   }
 
-  /** As {@link MemDb#setOf(String)}. An invalid key throws at once. */
+  /** As {@link Keyspace#setOf(String)}. An invalid key throws at once. */
   public AsyncSetOf<String> setOf(String key) {
     return setOf(Arguments.bytes(key));
   }
@@ -250,7 +250,7 @@ public final class AsyncMemDb {
     return new AsyncSetOf<>(calls.setOf(key));
   }
 
-  /** As {@link MemDb#sortedSet(String)}. An invalid key throws at once. */
+  /** As {@link Keyspace#sortedSet(String)}. An invalid key throws at once. */
   public AsyncSortedSetOf<String> sortedSet(String key) {
     return sortedSet(Arguments.bytes(key));
   }
@@ -260,7 +260,7 @@ public final class AsyncMemDb {
     return new AsyncSortedSetOf<>(calls.sortedSet(key));
   }
 
-  /** As {@link MemDb#list(String)}. An invalid key throws at once. */
+  /** As {@link Keyspace#list(String)}. An invalid key throws at once. */
   public AsyncListOf<String> list(String key) {
     return list(Arguments.bytes(key));
   }

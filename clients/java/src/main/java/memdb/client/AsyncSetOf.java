@@ -21,7 +21,7 @@ public final class AsyncSetOf<T> extends AsyncCollectionOf {
 
   /** As {@link SetOf#asBytes}. */
   public AsyncSetOf<byte[]> asBytes() {
-    return new AsyncSetOf<>(new SetCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new AsyncSetOf<>(new SetCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** As {@link SetOf#add}. */

@@ -23,7 +23,7 @@ public final class AsyncSortedSetOf<T> extends AsyncCollectionOf {
 
   /** As {@link SortedSetOf#asBytes}. */
   public AsyncSortedSetOf<byte[]> asBytes() {
-    return new AsyncSortedSetOf<>(new SortedSetCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new AsyncSortedSetOf<>(new SortedSetCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** As {@link SortedSetOf#add}. */

@@ -7,10 +7,12 @@ import java.util.function.Function;
 
 /** A call about many keys. It ends when every key has a result or an error of its own. */
 final class Batch<V> extends Call<List<KeyResult<V>>> {
+  enum Verb { GET, SET, DELETE }
+
   /** One key of the batch and its progress. */
   static final class Item {
     final byte[] key;
-    /** Null in a batch of reads. */
+    /** Null unless it is set. */
     final byte[] value;
     /** Null before it is first routed. */
     Place place;
@@ -20,8 +22,17 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
       this.key = key;
       this.value = value;
     }
+
+    /** Null unless it must be refused. {@code isLimited}: it is written to the main store, where keys are shorter. */
+    MemDbException problem(boolean isLimited) {
+      if (key.length == 0 || key.length > (isLimited ? Wire.KEY_BYTES_MAX : Wire.STORED_KEY_BYTES_MAX)) {
+        return Failures.keyLength(key.length);
+      }
+      return value != null && value.length > Wire.VALUE_BYTES_MAX ? Failures.valueTooLarge() : null;
+    }
   }
 
+  final Verb verb;
   final boolean isWrite;
   final Consistency consistency;
   final Expiry expiry;
@@ -32,10 +43,12 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
   private final Function<byte[], V> convert;
   private final List<KeyResult<V>> results;
   private int missing;
+  private boolean failsWithKeys = true;
 
-  Batch(Engine engine, boolean isWrite, List<Item> items, Choices choices, Function<byte[], V> convert) {
+  Batch(Engine engine, Verb verb, List<Item> items, Choices choices, Function<byte[], V> convert) {
     super(engine);
-    this.isWrite = isWrite;
+    this.verb = verb;
+    isWrite = verb != Verb.GET;
     this.items = items;
     this.convert = convert;
     consistency = choices.consistencyOr(engine.settings.consistency());
@@ -46,16 +59,25 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     for (int index = 0; index < items.size(); index++) items.get(index).index = index;
   }
 
+  /** Makes the call succeed with its results, whatever they are. */
+  Batch<V> withoutFailing() {
+    failsWithKeys = false;
+    return this;
+  }
+
   @Override
   void start() {
-    List<Item> sound = failWhere(this::problemOf);
-    if (isWrite && consistency == Consistency.SERIAL) sound.forEach(this::setSerially);
+    boolean isSerial = isWrite && consistency == Consistency.SERIAL;
+    List<Item> sound = failWhere(item -> item.problem(isSerial || verb == Verb.SET));
+    if (isSerial) sound.forEach(this::writeSerially);
     else if (!sound.isEmpty()) engine.dispatcher.start(new BatchOperation(this, timeoutMs, sound));
   }
 
   /** A frame of a batch has no room for ids, without which a write could not take effect exactly once. */
-  private void setSerially(Item item) {
-    SerialCall<Void> call = new SerialCall<>(engine, SerialRequest.set(item.key, item.value, expiry), timeoutMs);
+  private void writeSerially(Item item) {
+    SerialRequest<Void> request = verb == Verb.SET
+        ? SerialRequest.set(item.key, item.value, expiry) : SerialRequest.delete(item.key);
+    SerialCall<Void> call = new SerialCall<>(engine, request, timeoutMs);
     // The attempts of the call count instead.
     engine.counts.operations--;
     aborts.add(call::abortInside);
@@ -102,14 +124,6 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     return sound;
   }
 
-  private MemDbException problemOf(Item item) {
-    int length = item.key.length;
-    if (length == 0 || length > (isWrite ? Wire.KEY_BYTES_MAX : Wire.STORED_KEY_BYTES_MAX)) {
-      return Failures.keyLength(length);
-    }
-    return isWrite && item.value.length > Wire.VALUE_BYTES_MAX ? Failures.valueTooLarge() : null;
-  }
-
   private byte[] shownKey(Item item) {
     return engine.settings.prefix().shown(item.key);
   }
@@ -118,6 +132,9 @@ final class Batch<V> extends Call<List<KeyResult<V>>> {
     if (results.set(item.index, result) != null) {
       throw new IllegalStateException("invariant: a key of a batch ended twice");
     }
-    if (--missing == 0) KeyResult.deliver(Collections.unmodifiableList(results), isWrite, this);
+    if (--missing != 0) return;
+    MemDbException error = failsWithKeys ? KeyResult.failureOf(results, isWrite) : null;
+    if (error == null) succeed(Collections.unmodifiableList(results));
+    else fail(error);
   }
 }

@@ -10,7 +10,7 @@ import java.util.function.Function;
 
 /**
  * Some keys of a batch. Routing scatters them into new operations: each key goes to the connection of its replica, and
- * as many go together as one frame may carry. A key that must wait, is repeated or fits no frame becomes a get or set
+ * as many go together as one frame may carry. A key that must wait, is repeated or fits no frame becomes a request
  * of its own.
  */
 final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
@@ -50,7 +50,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     Map<Link, Group> groups = new LinkedHashMap<>();
     for (Batch.Item item : items) {
       Place place = placeOf(item, routes.hashOf(item.key, false));
-      int bytes = ITEM_FIXED_BYTES + item.key.length + (isWrite() ? item.value.length : 0);
+      int bytes = ITEM_FIXED_BYTES + item.key.length + (item.value == null ? 0 : item.value.length);
       boolean isUsual = !place.isInDoubt && !place.isSealed && !place.isPassed;
       Link chosen = isUsual && bytes <= ITEMS_BYTES_MAX ? routes.pick(place.line.hash, skip()) : null;
       Link to = chosen == null ? null : operations.order.admit(place, chosen, false);
@@ -150,9 +150,11 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
 
   private Operation<?> singleOut(Batch.Item item) {
     int level = batch.consistency.level;
-    return isWrite()
-        ? singleOut(item, KeyRequests.set(level, item.key, item.value, batch.expiry), done -> null)
-        : singleOut(item, KeyRequests.getBytes(level, item.key), (Optional<byte[]> value) -> value.orElse(null));
+    return switch (batch.verb) {
+      case GET -> singleOut(item, KeyRequests.getBytes(level, item.key), (Optional<byte[]> value) -> value.orElse(null));
+      case SET -> singleOut(item, KeyRequests.set(level, item.key, item.value, batch.expiry), done -> null);
+      case DELETE -> singleOut(item, KeyRequests.delete(level, item.key), done -> null);
+    };
   }
 
   private <T> Operation<T> singleOut(Batch.Item item, Request<T> alone, Function<T, byte[]> valueOf) {
@@ -189,6 +191,7 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     int level = batch.consistency.level;
     List<byte[]> keys = items.stream().map(item -> item.key).toList();
     if (!isWrite()) return BatchRequests.getMany(level, keys);
+    if (batch.verb == Batch.Verb.DELETE) return BatchRequests.deleteMany(level, keys);
     return BatchRequests.setMany(level, keys, items.stream().map(item -> item.value).toList(), batch.expiry);
   }
 }

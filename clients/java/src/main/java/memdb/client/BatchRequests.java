@@ -3,7 +3,7 @@ package memdb.client;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Encodes getMany and setMany, and decodes their replies. */
+/** Encodes getMany, setMany and deleteMany, and decodes their replies. */
 final class BatchRequests {
   /** The answer for one key. The value is null for a write, and for an absent key. */
   record Answer(byte[] value, Stamp stamp, MemDbException error) {}
@@ -11,11 +11,19 @@ final class BatchRequests {
   private BatchRequests() {}
 
   static Request<List<Answer>> getMany(int level, List<byte[]> keys) {
+    return ofKeys(Wire.GET_MANY, Request.Kind.READ, level, keys);
+  }
+
+  static Request<List<Answer>> deleteMany(int level, List<byte[]> keys) {
+    return ofKeys(Wire.DELETE_MANY, Request.Kind.WRITE, level, keys);
+  }
+
+  private static Request<List<Answer>> ofKeys(int opcode, Request.Kind kind, int level, List<byte[]> keys) {
     int length = 4;
     for (byte[] key : keys) length += 2 + key.length;
     BodyWriter body = new BodyWriter(length).u8(level).u8(0).u16(keys.size());
     for (byte[] key : keys) body.u16(key.length).bytes(key);
-    return new Request<>(Wire.GET_MANY, Request.Kind.READ, body.finish(), null, frame -> answers(frame, keys.size()));
+    return new Request<>(opcode, kind, body.finish(), null, frame -> answers(frame, keys.size()));
   }
 
   static Request<List<Answer>> setMany(int level, List<byte[]> keys, List<byte[]> values, Expiry expiry) {
@@ -43,7 +51,8 @@ final class BatchRequests {
       }
       Stamp stamp = body.stamp();
       byte[] value = kind == 0 && frame.opcode() == Wire.GET_MANY ? body.bytes(body.u32()) : null;
-      answers.add(new Answer(value, stamp, null));
+      answers.add(
+          new Answer(value, stamp, kind == 1 && frame.opcode() == Wire.DELETE_MANY ? LockRequests.keyHoldsLock() : null));
     }
     return body.finish(answers);
   }

@@ -20,6 +20,10 @@ final class BodyReader {
     this.end = end;
   }
 
+  static BodyReader of(byte[] bytes) {
+    return new BodyReader(bytes, 0, bytes.length);
+  }
+
   /** A second reader of the remaining bytes. */
   BodyReader fork() {
     return new BodyReader(bytes, at, end);

@@ -45,7 +45,7 @@ abstract class Call<T> implements Receiver<T> {
   }
 
   /** Waits for the result. An interrupt aborts the call, and leaves the thread's interrupt flag set. */
-  final T await() {
+  T await() {
     CompletableFuture<Void> ended = new CompletableFuture<>();
     delivery = () -> engine.loop.afterwards(() -> ended.complete(null));
     boolean isInterrupted = Thread.currentThread().isInterrupted();
@@ -83,6 +83,26 @@ abstract class Call<T> implements Receiver<T> {
   /** Aborts a call that {@link #startInside} has made, unless it has ended. */
   final void abortInside() {
     if (!isEnded) abort();
+  }
+
+  /** A call whose work is done. It can only be awaited. */
+  static <T> Call<T> ended(Engine engine, T result) {
+    return new Call<>(engine) {
+      @Override
+      T await() {
+        return result;
+      }
+
+      @Override
+      void start() {
+        throw new IllegalStateException("invariant: a call that has ended is started");
+      }
+
+      @Override
+      void abort() {
+        throw new IllegalStateException("invariant: a call that has ended is aborted");
+      }
+    };
   }
 
   /** Makes the call. An exception for invalid arguments also goes into the future. */

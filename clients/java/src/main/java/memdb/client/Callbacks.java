@@ -8,7 +8,7 @@ import java.util.concurrent.ForkJoinWorkerThread;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
-/** The threads on which code of the program runs. No other thread of the client ever calls such code. */
+/** The threads on which the program's callbacks run. No thread of a connection or of the timers calls its code. */
 final class Callbacks {
   private static final int THREADS = Math.max(2, Runtime.getRuntime().availableProcessors());
   private static final int THREADS_MAX = 32_767;

@@ -1,10 +1,7 @@
 package memdb.client;
 
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.function.Function;
 
@@ -12,27 +9,30 @@ import java.util.function.Function;
  * Builds a {@link Call} from a program's arguments, without starting it. Arguments are checked and copied here, on the
  * program's thread and without the lock. Every method throws MemDbException for invalid arguments.
  */
-final class Calls {
-  private final Engine engine;
+final class Calls extends KeyCalls {
   private final Settings settings;
 
   Calls(Engine engine) {
-    this.engine = engine;
+    super(engine);
     settings = engine.settings;
   }
 
+  @Override
   Call<Optional<String>> get(byte[] key, Option[] options) {
     return read("get", key, options, KeyRequests::getText);
   }
 
+  @Override
   Call<Optional<byte[]>> getBytes(byte[] key, Option[] options) {
     return read("getBytes", key, options, KeyRequests::getBytes);
   }
 
+  @Override
   Call<Version> getVersion(byte[] key, Option[] options) {
     return read("getVersion", key, options, KeyRequests::getVersion);
   }
 
+  @Override
   Call<Boolean> contains(byte[] key, Option[] options) {
     return read("contains", key, options, KeyRequests::contains);
   }
@@ -42,6 +42,7 @@ final class Calls {
     return plain(KeyRequests.quorumGet(choices.replies, existing(key)), choices);
   }
 
+  @Override
   Call<Void> set(byte[] key, byte[] value, Option[] options) {
     Choices choices = new Choices("set", Choices.CONSISTENCY_AND_TTL, options);
     Consistency consistency = choices.consistencyOr(settings.consistency());
@@ -51,6 +52,7 @@ final class Calls {
     return plain(KeyRequests.set(consistency.level, stored, value, choices.expiry), choices);
   }
 
+  @Override
   Call<Void> delete(byte[] key, Option[] options) {
     Choices choices = new Choices("delete", Choices.CONSISTENCY, options);
     Consistency consistency = choices.consistencyOr(settings.consistency());
@@ -58,16 +60,19 @@ final class Calls {
     return plain(KeyRequests.delete(consistency.level, existing(key)), choices);
   }
 
+  @Override
   Call<Boolean> cas(byte[] key, byte[] expected, byte[] next, Option[] options) {
     Choices choices = new Choices("cas", Choices.TTL, options);
     return serial(casRequest(key, expected, next, choices).map(CasResult::applied), choices);
   }
 
+  @Override
   Call<CasResult> compareAndSet(byte[] key, byte[] expected, byte[] next, Option[] options) {
     Choices choices = new Choices("compareAndSet", Choices.TTL, options);
     return serial(casRequest(key, expected, next, choices), choices);
   }
 
+  @Override
   Call<ChangeResult> change(byte[] key, Change change, Option[] options) {
     Choices choices = new Choices("change", Choices.TIMEOUT, options);
     return serial(SerialRequest.change(written(key), Arguments.given("change", change)), choices);
@@ -79,34 +84,27 @@ final class Calls {
     return new ResolveCall(engine, request, choices.timeoutMsOr(settings.timeoutMs()));
   }
 
-  Call<List<KeyResult<String>>> getMany(Collection<String> keys, Option[] options) {
-    return getMany(keys, Arguments::bytes, Arguments::text, options);
+  @Override
+  <V> Call<List<KeyResult<V>>> batch(Batch.Verb verb, List<Batch.Item> items, Choices choices, Function<byte[], V> convert) {
+    return new Batch<>(engine, verb, items, choices, convert);
   }
 
-  Call<List<KeyResult<byte[]>>> getManyBytes(Collection<byte[]> keys, Option[] options) {
-    return getMany(keys, byte[]::clone, value -> value, options);
-  }
-
-  Call<List<KeyResult<Void>>> setMany(Map<String, String> entries, Option[] options) {
-    return setMany(Arguments.given("map of entries", entries).entrySet(), Elements.TEXT, options);
-  }
-
-  Call<List<KeyResult<Void>>> setManyBytes(Collection<Map.Entry<byte[], byte[]>> entries, Option[] options) {
-    return setMany(Arguments.given("collection of entries", entries), Elements.BYTES, options);
-  }
-
-  <K> DeleteMany deleteMany(Collection<K> keys, Function<K, byte[]> toBytes, Option[] options) {
-    new Choices("deleteMany", Choices.CONSISTENCY, options);
-    List<byte[]> names = new ArrayList<>();
-    for (K key : Arguments.given("collection of keys", keys)) names.add(toBytes.apply(Arguments.given("key", key)));
-    return new DeleteMany(engine, names, key -> delete(key, options));
-  }
-
+  @Override
   Call<Long> deleteRange(Range range, Option[] options) {
     Choices choices = new Choices("deleteRange", Choices.CONSISTENCY, options);
-    Option[] copied = options.clone();
-    return new DeleteRange(engine, range, copied, keys -> deleteMany(keys, key -> key, copied),
-        keys -> new DeleteMany(engine, keys, key -> serial(Command.dropSpace(written(key)).map(had -> null), choices)));
+    return new DeleteRange(engine, range, options,
+        keys -> new Batch<Void>(engine, Batch.Verb.DELETE, itemsOf(keys, key -> key), choices, value -> null).withoutFailing(),
+        keys -> new DropSpaces(engine, keys, choices.timeoutMsOr(settings.timeoutMs())));
+  }
+
+  @Override
+  RangeCursor range(Range range, Option[] options) {
+    return new RangeCursor(engine, range, options);
+  }
+
+  @Override
+  <T> Cursor<T> keys(byte[] prefix, Option[] options, Function<byte[], T> convert) {
+    return new Scan<>(engine, Wire.SCAN, prefix, options, convert);
   }
 
   Call<Long> add(byte[] name, long amount, boolean subtracts, CounterTerms terms, Option[] options) {
@@ -173,20 +171,14 @@ final class Calls {
     return new PeriodClaim(engine, written(key), Arguments.periodMs(period), timeoutMs);
   }
 
-  HashCalls<String> hash(byte[] key) {
-    return new HashCalls<>(engine, written(key), Elements.TEXT);
+  @Override
+  byte[] stored(byte[] key) {
+    return settings.prefix().stored(key);
   }
 
-  SetCalls<String> setOf(byte[] key) {
-    return new SetCalls<>(engine, written(key), Elements.TEXT);
-  }
-
-  SortedSetCalls<String> sortedSet(byte[] key) {
-    return new SortedSetCalls<>(engine, written(key), Elements.TEXT);
-  }
-
-  ListCalls<String> list(byte[] key) {
-    return new ListCalls<>(engine, written(key), Elements.TEXT);
+  @Override
+  Home home() {
+    return new Home.OwnKey(engine);
   }
 
   /** The stored name of a key or counter that is written. */
@@ -211,27 +203,6 @@ final class Calls {
   private <T> Call<T> readCounter(String call, byte[] name, CounterTerms terms, Option[] options, Read<T> read) {
     Choices choices = new Choices(call, Choices.CONSISTENCY, options);
     return plain(read.at(terms.of(choices, settings.consistency()).level, existing(name)), choices);
-  }
-
-  private <K, V> Call<List<KeyResult<V>>> getMany(
-      Collection<K> keys, Function<K, byte[]> copy, Function<byte[], V> convert, Option[] options) {
-    List<Batch.Item> items = new ArrayList<>();
-    for (K key : Arguments.given("collection of keys", keys)) {
-      items.add(new Batch.Item(settings.prefix().stored(copy.apply(Arguments.given("key", key))), null));
-    }
-    return new Batch<>(engine, false, items, new Choices("getMany", Choices.CONSISTENCY, options), convert);
-  }
-
-  private <K> Call<List<KeyResult<Void>>> setMany(
-      Collection<Map.Entry<K, K>> entries, Elements<K> elements, Option[] options) {
-    List<Batch.Item> items = new ArrayList<>();
-    for (Map.Entry<K, K> entry : entries) {
-      byte[] key = elements.name().apply(Arguments.given("key", Arguments.given("entry", entry).getKey()));
-      byte[] value = elements.value().apply(Arguments.given("value", entry.getValue()));
-      items.add(new Batch.Item(settings.prefix().stored(key), value));
-    }
-    Choices choices = new Choices("setMany", Choices.CONSISTENCY_AND_TTL, options);
-    return new Batch<>(engine, true, items, choices, value -> null);
   }
 
   private SerialRequest<CasResult> casRequest(byte[] key, byte[] expected, byte[] next, Choices choices) {

@@ -1,8 +1,11 @@
 package memdb.client;
 
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /** The options of one call. An option that was not given is null or 0. */
@@ -15,6 +18,12 @@ final class Choices {
   static final Set<NamedOption.Name> REPLIES = taking(NamedOption.Name.REPLIES);
   static final Set<NamedOption.Name> WATCH = taking(NamedOption.Name.FROM, NamedOption.Name.COLLECTIONS);
   static final Set<NamedOption.Name> LOCK = taking(NamedOption.Name.LEASE);
+  static final Set<NamedOption.Name> CHANGES =
+      taking(NamedOption.Name.SINCE, NamedOption.Name.LIVE, NamedOption.Name.WITHOUT_VALUES);
+  static final Set<NamedOption.Name> EXPIRY = EnumSet.of(NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
+  static final Set<NamedOption.Name> ENQUEUE =
+      EnumSet.of(NamedOption.Name.DELAY, NamedOption.Name.AT, NamedOption.Name.KEY, NamedOption.Name.IF_WAITING);
+  static final Set<NamedOption.Name> ENQUEUE_AND_TIMEOUT = taking(ENQUEUE.toArray(NamedOption.Name[]::new));
   static final Set<NamedOption.Name> COUNTER =
       EnumSet.of(NamedOption.Name.CONSISTENCY, NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
 
@@ -26,6 +35,8 @@ final class Choices {
   String from;
   boolean collections;
   long leaseMs;
+  /** The options of changes and jobs. */
+  private Map<NamedOption.Name, NamedOption> others = Map.of();
 
   /** Refuses an option that is not in {@code taken}, rather than ignoring it silently. */
   Choices(String call, Set<NamedOption.Name> taken, Option[] options) {
@@ -42,6 +53,10 @@ final class Choices {
         case FROM -> from = named.text();
         case COLLECTIONS -> collections = true;
         case LEASE -> leaseMs = named.number();
+        default -> {
+          others = new HashMap<>(others);
+          others.put(name, named);
+        }
       }
     }
   }
@@ -52,6 +67,18 @@ final class Choices {
 
   long timeoutMsOr(long otherwise) {
     return timeoutMs == 0 ? otherwise : timeoutMs;
+  }
+
+  boolean has(NamedOption.Name name) {
+    return others.containsKey(name);
+  }
+
+  long number(NamedOption.Name name) {
+    return has(name) ? others.get(name).number() : 0;
+  }
+
+  String textOr(NamedOption.Name name, String otherwise) {
+    return has(name) ? others.get(name).text() : otherwise;
   }
 
   private void choose(Expiry chosen) {
@@ -71,6 +98,7 @@ final class Choices {
   }
 
   private static String word(NamedOption.Name name) {
-    return name == NamedOption.Name.EXPIRES_AT ? "expiresAt" : name.name().toLowerCase(Locale.ROOT);
+    return Pattern.compile("_(.)").matcher(name.name().toLowerCase(Locale.ROOT))
+        .replaceAll(found -> found.group(1).toUpperCase(Locale.ROOT));
   }
 }

@@ -8,13 +8,13 @@ import java.util.function.Function;
 
 /** Builds the calls on one collection, as {@link Calls} does for keys. Each is one Redis command. */
 abstract class CollectionCalls<T> {
-  final Engine engine;
+  final Home home;
   final byte[] key;
   final Elements<T> elements;
   private final String sizeCommand;
 
-  CollectionCalls(Engine engine, byte[] key, Elements<T> elements, String sizeCommand) {
-    this.engine = engine;
+  CollectionCalls(Home home, byte[] key, Elements<T> elements, String sizeCommand) {
+    this.home = home;
     this.key = Arguments.key(key).clone();
     this.elements = elements;
     this.sizeCommand = sizeCommand;
@@ -51,11 +51,11 @@ abstract class CollectionCalls<T> {
   }
 
   final <R> Call<R> query(Command<T> command, Function<Resp, R> read, Option[] options) {
-    return new QueryCall<>(engine, command.query(read), timeoutMs(options));
+    return home.query(command, read, timeoutMs(options));
   }
 
   final <R> Call<R> execute(Command<T> command, Function<Resp, R> read, Option[] options) {
-    return new SerialCall<>(engine, command.execute(read), timeoutMs(options));
+    return home.execute(command, read, timeoutMs(options));
   }
 
   /** A write that counts elements. Redis refuses one without any, so that is not sent. */
@@ -66,7 +66,7 @@ abstract class CollectionCalls<T> {
   /** A call whose result needs no request. */
   final <R> Call<R> known(R result, Option[] options) {
     timeoutMs(options);
-    return new Call<>(engine) {
+    return new Call<>(home.engine()) {
       @Override
       void start() {
         succeed(result);
@@ -85,8 +85,8 @@ abstract class CollectionCalls<T> {
       long next = reply.cursor();
       return new CollectionScan.Page<>(read.apply(reply), next);
     };
-    return new CollectionScan<>(
-        engine, (cursor, count) -> command(name).add(cursor).word("count").add(count).query(readPage),
+    return home.scan(
+        (cursor, count) -> new CollectionScan.Ask<>(command(name).add(cursor).word("count").add(count), readPage),
         timeoutMs(options));
   }
 
@@ -103,6 +103,6 @@ abstract class CollectionCalls<T> {
   }
 
   final long timeoutMs(Option[] options) {
-    return new Choices("A collection", Choices.TIMEOUT, options).timeoutMsOr(engine.settings.timeoutMs());
+    return new Choices("A collection", Choices.TIMEOUT, options).timeoutMsOr(home.engine().settings.timeoutMs());
   }
 }

@@ -8,13 +8,10 @@ import java.util.function.Function;
 
 /** Builds one Redis command on a key as a query or an execute. Invalid arguments throw MemDbException. */
 final class Command<T> {
-  private static final int RESP_VERSION = 2;
   /** The length of the fields between the stamp and the RESP reply. */
   private static final int REPLY_FIELDS_BYTES = 12;
-  /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
-  private static final int BYTES_MAX = Wire.VALUE_BYTES_MAX - 32;
 
-  private final List<byte[]> words = new ArrayList<>();
+  final List<byte[]> words = new ArrayList<>();
   private final byte[] key;
   private final Elements<T> elements;
 
@@ -78,7 +75,7 @@ final class Command<T> {
   }
 
   <R> Request<Answer<R>> query(Function<Resp, R> read) {
-    byte[] commands = encode(words);
+    byte[] commands = Words.encode(List.of(words));
     byte[] body = KeyRequests.head(Consistency.SERIAL.level, 0, key, commands.length).bytes(commands).finish();
     Function<Frame, R> reader = resultReader((stamp, reply) -> read.apply(reply));
     return new Request<>(
@@ -91,13 +88,7 @@ final class Command<T> {
 
   /** {@code read} also gets the stamp that the key has after the command. */
   <R> SerialRequest<R> executeStamped(BiFunction<Stamp, Resp, R> read) {
-    return SerialRequest.execute(key, encode(words), resultReader(read));
-  }
-
-  /** Deletes the space at a key. Its result is whether that had keys. */
-  static SerialRequest<Boolean> dropSpace(byte[] key) {
-    byte[] commands = encode(List.of(Arguments.bytes("memdb.drop")));
-    return SerialRequest.executeInSpace(key, commands, resultReader((stamp, reply) -> reply.bool()));
+    return SerialRequest.execute(key, Words.encode(List.of(words)), resultReader(read));
   }
 
   /** Reads the reply to one command. {@code reader} gets the unread frame, unless the RESP reply is an error. */
@@ -118,14 +109,5 @@ final class Command<T> {
       frame.body().skip(REPLY_FIELDS_BYTES);
       return read.apply(stamp, new Resp(frame.body()));
     };
-  }
-
-  private static byte[] encode(List<byte[]> words) {
-    long length = 5;
-    for (byte[] word : words) length += 4 + word.length;
-    if (length > BYTES_MAX) throw Failures.commandTooLarge(length).here();
-    BodyWriter encoded = new BodyWriter((int) length).u8(RESP_VERSION).u32(words.size());
-    for (byte[] word : words) encoded.u32(word.length).bytes(word);
-    return encoded.finish();
   }
 }

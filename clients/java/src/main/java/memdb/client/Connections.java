@@ -217,6 +217,7 @@ final class Connections implements Link.Owner {
       return;
     }
     this.topology = topology;
+    engine.format = placement.format();
     if (known == null && earlier != null) {
       engine.session.era++;
       engine.session.answered = new AnsweredIds();

@@ -71,8 +71,8 @@ public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
   }
 
   /**
-   * Ends the cursor, and any call that is waiting on it. Nodes keep no state for a cursor, so an idle one need not be
-   * closed.
+   * Ends the cursor, and any call that is waiting on it. An idle one need not be closed. But a node keeps the moment of a
+   * large, unfinished read of a space until then, for up to five minutes.
    */
   @Override
   public final void close() {
@@ -87,6 +87,9 @@ public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
 
   /** Called when the program is given this item. */
   void onTaken(T item) {}
+
+  /** Called when the program closes it. */
+  void onEnded() {}
 
   /** Whether the cursor ends without a failure when its client is closed. */
   boolean endsWithClient() {
@@ -115,6 +118,7 @@ public abstract class Cursor<T> implements Iterable<T>, AutoCloseable {
   final void end() {
     items.clear();
     hasMore = false;
+    onEnded();
     if (waiting == null) return;
     stopFetch();
     serve();

@@ -12,10 +12,13 @@ import java.util.function.Function;
 final class DeleteRange extends Call<Long> {
   private static final int KEYS_PER_STEP = 1000;
 
+  /** Its call succeeds with a result or an error for each key. */
+  interface Deletion extends Function<List<byte[]>, Call<List<KeyResult<Void>>>> {}
+
   private final Range range;
   private final Option[] ofListing;
-  private final Function<List<byte[]>, DeleteMany> deleteMany;
-  private final Function<List<byte[]>, DeleteMany> dropSpaces;
+  private final Deletion deleteMany;
+  private final Deletion dropSpaces;
   private final DeletedParts parts;
   /** True during a first listing, which only looks for a slip in the bounds. */
   private boolean isChecking;
@@ -26,22 +29,10 @@ final class DeleteRange extends Call<Long> {
   private Call<?> running;
   private long count;
 
-  DeleteRange(Engine engine, Range range, Option[] options, Function<List<byte[]>, DeleteMany> deleteMany,
-      Function<List<byte[]>, DeleteMany> dropSpaces) {
+  DeleteRange(Engine engine, Range range, Option[] options, Deletion deleteMany,
+      Deletion dropSpaces) {
     super(engine);
-    if (Arguments.given("range", range).prefix.length == 0 && range.start.length == 0 && range.end == null) {
-      throw Failures.badArgument("deleteRange needs a prefix, a start or an end, so that no slip deletes all keys.");
-    }
-    if (range.limit != Long.MAX_VALUE || range.delimiter.length != 0 || !range.cursor.isEmpty()) {
-      throw Failures.badArgument("deleteRange deletes a whole range, and takes no limit, delimiter or cursor.");
-    }
-    if (range.hasEmptyBound) {
-      throw Failures.badArgument("The prefix or start of deleteRange is empty. Leave it out if the range has none.");
-    }
-    if (isOutside(range.start, range.prefix) || isOutside(range.end, range.prefix)) {
-      throw Failures.badArgument("A bound of deleteRange lies outside its prefix. The start and the end are whole keys.");
-    }
-    parts = new DeletedParts(range);
+    parts = new DeletedParts(Arguments.given("range", range));
     isChecking = parts.needsKeys();
     this.range = range;
     this.deleteMany = deleteMany;
@@ -77,7 +68,7 @@ final class DeleteRange extends Call<Long> {
       start();
       return;
     }
-    run(deleteMany.apply(keys).withoutFailing(), results -> onDeleted(results, key.isEmpty(), true));
+    run(deleteMany.apply(keys), results -> onDeleted(results, key.isEmpty(), true));
     keys = new ArrayList<>();
   }
 
@@ -88,11 +79,6 @@ final class DeleteRange extends Call<Long> {
       unordered = null;
     }
     key.filter(this::isInRange).map(parts::refusalOf).ifPresentOrElse(this::fail, this::start);
-  }
-
-  private static boolean isOutside(byte[] bound, byte[] prefix) {
-    if (bound == null || bound.length == 0) return false;
-    return !Arrays.equals(bound, 0, Math.min(bound.length, prefix.length), prefix, 0, prefix.length);
   }
 
   /**
@@ -119,7 +105,7 @@ final class DeleteRange extends Call<Long> {
         .max(Comparator.comparing(one -> one.outcome() == Outcome.UNKNOWN));
     if (worst.isPresent()) stop(worst.orElseThrow());
     else if (mayHaveSpaces && !refused.isEmpty()) {
-      run(dropSpaces.apply(refused).withoutFailing(), dropped -> onDeleted(dropped, isLast, false));
+      run(dropSpaces.apply(refused), dropped -> onDeleted(dropped, isLast, false));
     } else if (isLast) succeed(count);
     else start();
   }
@@ -135,11 +121,7 @@ final class DeleteRange extends Call<Long> {
     start();
   }
 
-  /** Once a key is deleted, the call has had an effect, whatever has become of its last step. */
   private void stop(MemDbException error) {
-    String message = "At least " + count + " of the keys are deleted; call deleteRange again for the rest.";
-    String node = error.node().orElse(null);
-    if (count == 0) fail(error);
-    else fail(new MemDbException(error.code(), message, Outcome.UNKNOWN, error.isRetryable(), node, error));
+    fail(Failures.partlyDeleted(error, count));
   }
 }

@@ -7,7 +7,10 @@ import java.util.List;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
-/** Guards a deletion of keys with parts (docs/reference/ranges.md). Names have one character for each byte here. */
+/**
+ * Guards a deletion against slips in its bounds, also with keys of parts (docs/reference/ranges.md). Names have one
+ * character for each byte here.
+ */
 final class DeletedParts {
   /** The first part may follow other text, such as the prefix of an application. */
   private static final Pattern TIME = Pattern.compile("(^|:)#[0-9]{4}-[^:]*\\z");
@@ -17,8 +20,20 @@ final class DeletedParts {
   private final boolean mayBePart;
   private final List<String[]> withParts;
 
-  /** Throws MemDbException if the prefix shows a slip by itself. */
+  /** Throws MemDbException if the range shows a slip by itself. */
   DeletedParts(Range range) {
+    if (range.prefix.length == 0 && range.start.length == 0 && range.end == null) {
+      throw Failures.badArgument("deleteRange needs a prefix, a start or an end, so that no slip deletes all keys.");
+    }
+    if (range.limit != Long.MAX_VALUE || range.delimiter.length != 0 || !range.cursor.isEmpty()) {
+      throw Failures.badArgument("deleteRange deletes a whole range, and takes no limit, delimiter or cursor.");
+    }
+    if (range.hasEmptyBound) {
+      throw Failures.badArgument("The prefix or start of deleteRange is empty. Leave it out if the range has none.");
+    }
+    if (isOutside(range.start, range.prefix) || isOutside(range.end, range.prefix)) {
+      throw Failures.badArgument("A bound of deleteRange lies outside its prefix. The start and the end are whole keys.");
+    }
     prefix = new String(range.prefix, ISO_8859_1);
     if (prefix.contains(Keys.SEPARATOR) && !prefix.endsWith(Keys.SEPARATOR)) throw openPart().here();
     mayBePart = !prefix.isEmpty() && !prefix.endsWith(":") && !prefix.endsWith("/");
@@ -47,6 +62,11 @@ final class DeletedParts {
           + typeOf(bound[at]) + ", and in the key \"" + Arguments.text(stored) + "\" it is " + typeOf(parts[at]) + ".");
     }
     return null;
+  }
+
+  private static boolean isOutside(byte[] bound, byte[] prefix) {
+    if (bound == null || bound.length == 0) return false;
+    return !Arrays.equals(bound, 0, Math.min(bound.length, prefix.length), prefix, 0, prefix.length);
   }
 
   private static String typeOf(String part) {

@@ -28,6 +28,12 @@ final class Engine {
   final Set<Link> links = new LinkedHashSet<>();
   /** Watches that wait for a node. */
   final Set<Watch> watches = new LinkedHashSet<>();
+  final Set<Worker> workers = new LinkedHashSet<>();
+  /** By space, and by space and key. They need no lock. */
+  final Turns writesOfSpaces = new Turns(Root.WRITES_IN_FLIGHT_MAX);
+  final Turns writersOfKeys = new Turns(1);
+  /** The cluster's format. It needs no lock. */
+  volatile int format;
   /** The locks that are in use, by their stored keys. */
   private final Map<ByteBuffer, LockLine> locks = new HashMap<>();
   /** The cluster that nodes must belong to, once the first topology has come. */
@@ -69,7 +75,10 @@ final class Engine {
 
   /** An interrupt ends the waiting, and the client continues closing by itself. */
   void close() {
+    Worker.closeAll(loop.get(() -> List.copyOf(workers)));
     loop.run(this::beginClosing);
+    // One may have started meanwhile.
+    Worker.closeAll(loop.get(() -> List.copyOf(workers)));
     await(closed);
   }
 

@@ -72,7 +72,7 @@ public enum ErrorCode {
   ABORTED(61, false),
   /** Too many operations wait in the client. */
   QUEUE_FULL(62, true),
-  /** An add of a transaction would pass its bound. No call of this client raises it. */
+  /** An add of a transaction would pass its bound. */
   OUT_OF_BOUNDS(63, false),
   /** The write would give two rows the same fields in a unique index. */
   DUPLICATE(64, false),

@@ -157,6 +157,23 @@ final class Failures {
     return at(address, ErrorCode.WRONG_CLUSTER, message, error);
   }
 
+  static MemDbException needsMarks() {
+    return new MemDbException(ErrorCode.NOT_SUPPORTED, "This call needs cluster format " + Wire.FORMAT_OF_MARKS
+        + ". Upgrade all nodes, and leave cluster.format at \"auto\".");
+  }
+
+  static MemDbException stuckRange() {
+    return new MemDbException(ErrorCode.BAD_REQUEST,
+        "A node answered a range with a position that is not behind the one asked for.");
+  }
+
+  /** Once a key is deleted, a deleteRange has had an effect, whatever has become of its last step. */
+  static MemDbException partlyDeleted(MemDbException error, long count) {
+    if (count == 0) return error;
+    String message = "At least " + count + " of the keys are deleted; call deleteRange again for the rest.";
+    return new MemDbException(error.code(), message, Outcome.UNKNOWN, error.isRetryable(), error.node().orElse(null), error);
+  }
+
   static MemDbException closed() {
     return new MemDbException(ErrorCode.CLIENT_CLOSED, "The client is closed. " + NO_EFFECT);
   }

@@ -8,8 +8,8 @@ import java.util.TreeMap;
 
 /** Builds the calls of {@link HashOf} and {@link AsyncHashOf}. */
 final class HashCalls<T> extends CollectionCalls<T> {
-  HashCalls(Engine engine, byte[] key, Elements<T> elements) {
-    super(engine, key, elements, "hlen");
+  HashCalls(Home home, byte[] key, Elements<T> elements) {
+    super(home, key, elements, "hlen");
   }
 
   Call<Optional<T>> get(T field, Option[] options) {

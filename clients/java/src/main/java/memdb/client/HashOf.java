@@ -20,7 +20,7 @@ public final class HashOf<T> extends CollectionOf {
 
   /** {@return the same hash, with elements of any bytes} */
   public HashOf<byte[]> asBytes() {
-    return new HashOf<>(new HashCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new HashOf<>(new HashCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** {@return the value of a field} */

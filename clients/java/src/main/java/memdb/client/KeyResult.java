@@ -19,13 +19,10 @@ public final class KeyResult<V> {
     this.error = error;
   }
 
-  /** Ends a batch: with its results if all keys have succeeded, and otherwise with the first key's failure. */
-  static <V> void deliver(List<KeyResult<V>> results, boolean isWrite, Receiver<List<KeyResult<V>>> receiver) {
+  /** The failure of a batch, which is that of its first key that has failed; null if all have succeeded. */
+  static <V> MemDbException failureOf(List<KeyResult<V>> results, boolean isWrite) {
     List<KeyResult<V>> failed = results.stream().filter(result -> result.error != null).toList();
-    if (failed.isEmpty()) {
-      receiver.succeed(results);
-      return;
-    }
+    if (failed.isEmpty()) return null;
     MemDbException first = failed.get(0).error;
     boolean mayHaveWritten =
         isWrite && results.stream().anyMatch(one -> one.error == null || one.error.outcome() == Outcome.UNKNOWN);
@@ -33,7 +30,7 @@ public final class KeyResult<V> {
     String message = failed.size() + " of " + results.size() + " keys failed (see results())"
         + (outcome == first.outcome() ? "" : ", and others may be written")
         + ". The first is at index " + results.indexOf(failed.get(0)) + ": " + first.getMessage();
-    receiver.fail(first.ofBatch(results, outcome, message));
+    return first.ofBatch(results, outcome, message);
   }
 
   /** {@return the key as text} */

@@ -6,8 +6,8 @@ import java.util.Optional;
 
 /** Builds the calls of {@link ListOf} and {@link AsyncListOf}. */
 final class ListCalls<T> extends CollectionCalls<T> {
-  ListCalls(Engine engine, byte[] key, Elements<T> elements) {
-    super(engine, key, elements, "llen");
+  ListCalls(Home home, byte[] key, Elements<T> elements) {
+    super(home, key, elements, "llen");
   }
 
   Call<Long> pushFirst(T element, Option[] options) {
@@ -63,11 +63,11 @@ final class ListCalls<T> extends CollectionCalls<T> {
   }
 
   Cursor<T> scan(Option[] options) {
-    return new CollectionScan<>(engine, this::page, timeoutMs(options));
+    return home.scan(this::page, timeoutMs(options));
   }
 
-  private Request<Answer<CollectionScan.Page<T>>> page(long first, int count) {
-    return command("lrange").add(first).add(first + count - 1).query(reply -> {
+  private CollectionScan.Ask<T> page(long first, int count) {
+    return new CollectionScan.Ask<>(command("lrange").add(first).add(first + count - 1), reply -> {
       List<T> items = elementList(reply);
       return new CollectionScan.Page<>(items, items.size() < count ? 0 : first + count);
     });

@@ -20,7 +20,7 @@ public final class ListOf<T> extends CollectionOf {
 
   /** {@return the same list, with elements of any bytes} */
   public ListOf<byte[]> asBytes() {
-    return new ListOf<>(new ListCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new ListOf<>(new ListCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** Inserts an element at the front, and returns the new size. */

@@ -164,7 +164,8 @@ final class Loop {
     }
   }
 
-  private double clockMs() {
+  /** As {@link #nowMs}, without the lock. It includes a pause that no step has noticed yet. */
+  double clockMs() {
     return (nanoseconds.getAsLong() - origin) / 1e6 - pausedMs;
   }
 

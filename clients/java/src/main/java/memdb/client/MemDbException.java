@@ -17,6 +17,8 @@ public final class MemDbException extends RuntimeException {
   private final String operationId;
   /** Null unless a key of a batch has failed. */
   private transient List<KeyResult<?>> results;
+  /** Null unless one write has failed a transaction. */
+  private String key;
 
   /** For a failure that had no effect. */
   MemDbException(ErrorCode code, String message) {
@@ -40,6 +42,7 @@ public final class MemDbException extends RuntimeException {
     this.isRetryable = error.isRetryable;
     this.node = error.node;
     this.results = error.results;
+    this.key = error.key;
     this.operationId = operationId;
   }
 
@@ -73,6 +76,11 @@ public final class MemDbException extends RuntimeException {
     return results == null ? List.of() : results;
   }
 
+  /** {@return the key of the write that has failed a transaction} */
+  public Optional<String> key() {
+    return Optional.ofNullable(key);
+  }
+
   /** Names code and outcome before the message, for logs. */
   @Override
   public String toString() {
@@ -92,6 +100,12 @@ public final class MemDbException extends RuntimeException {
   MemDbException ofBatch(List<? extends KeyResult<?>> all, Outcome newOutcome, String message) {
     MemDbException error = new MemDbException(this, message, newOutcome, null, false);
     error.results = List.copyOf(all);
+    return error;
+  }
+
+  MemDbException ofKey(String failed, String message) {
+    MemDbException error = new MemDbException(this, message, outcome, null, true);
+    error.key = failed;
     return error;
   }
 

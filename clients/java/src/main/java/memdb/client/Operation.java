@@ -120,13 +120,18 @@ abstract class Operation<T> {
     return kind == Request.Kind.WRITE;
   }
 
+  /** Whether it is for one node alone. */
+  final boolean isBound() {
+    return kind == Request.Kind.OWN || (request != null && request.target() != null && request.target().node() != 0);
+  }
+
   final boolean isPlainAdd() {
     return kind == Request.Kind.ADD && request.opcode() != Wire.COUNTER_DELETE;
   }
 
   /** Whether it may be sent again although an attempt has had no answer. A serial call does that itself. */
   final boolean isRepeatable() {
-    return Retry.mayMove(kind) || window != 0;
+    return Retry.mayMove(this) || window != 0;
   }
 
   /** Whether a node that it has left was alive. It then gets more time, or it would leave each node in turn. */

@@ -66,4 +66,46 @@ public sealed interface Option permits Consistency, NamedOption {
   static Option collections() {
     return new NamedOption(NamedOption.Name.COLLECTIONS, 0, null);
   }
+
+  /** The changes of a space go on after the batch that had this token. Null asks for everything. */
+  static Option since(String token) {
+    return new NamedOption(NamedOption.Name.SINCE, 0, token == null ? "" : token);
+  }
+
+  /** The changes of a space go on after the first whole batch. A {@link #timeout} then is the longest outage. */
+  static Option live() {
+    return new NamedOption(NamedOption.Name.LIVE, 0, null);
+  }
+
+  /** The changes of a space have no values. */
+  static Option withoutValues() {
+    return new NamedOption(NamedOption.Name.WITHOUT_VALUES, 0, null);
+  }
+
+  /** A job is due so long after its commit, by the nodes' clock. A negative delay is none. */
+  static Option delay(Duration delay) {
+    Duration due = Arguments.given("delay", delay).isNegative() ? Duration.ZERO : delay;
+    return new NamedOption(NamedOption.Name.DELAY, Arguments.milliseconds("delay", due, 0, Wire.TTL_MS_MAX), null);
+  }
+
+  /** A job is due at this time. */
+  static Option at(Instant time) {
+    return new NamedOption(NamedOption.Name.AT, Arguments.given("time", time).isAfter(Instant.EPOCH)
+        ? Arguments.deadlineMs(time) : 0, null);
+  }
+
+  /** The jobs of a space that have the same key in a queue run one at a time, in the order of their commits. */
+  static Option key(String key) {
+    return new NamedOption(NamedOption.Name.KEY, 0, Arguments.given("key of the job", key));
+  }
+
+  /** A job replaces those with its {@link #key} that are waiting. A running job is not waiting. */
+  static Option replaceWaiting() {
+    return new NamedOption(NamedOption.Name.IF_WAITING, 0, "replace");
+  }
+
+  /** A job is not stored if one with its {@link #key} is waiting. */
+  static Option skipIfWaiting() {
+    return new NamedOption(NamedOption.Name.IF_WAITING, 0, "skip");
+  }
 }

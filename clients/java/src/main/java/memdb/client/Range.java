@@ -20,6 +20,7 @@ public final class Range {
   byte[] delimiter = EMPTY;
   boolean isReverse;
   boolean wantsValues = true;
+  boolean isSnapshot = true;
   long limit = Long.MAX_VALUE;
   String cursor = "";
   /** Whether an empty prefix or start was given. A read takes that for none, and a deletion for a slip. */
@@ -99,6 +100,13 @@ public final class Range {
     return range;
   }
 
+  /** {@return the same rows, each page of which may show another moment of a space} That suits a slow loop over a large one. */
+  public Range withoutSnapshot() {
+    Range range = copy();
+    range.isSnapshot = false;
+    return range;
+  }
+
   /**
    * {@return the rows after a {@link RangeCursor#cursor}} That must come from a range with the same prefix, direction
    * and delimiter, of this client or any other. Null begins at the first row.
@@ -122,6 +130,7 @@ public final class Range {
     range.delimiter = delimiter;
     range.isReverse = isReverse;
     range.wantsValues = wantsValues;
+    range.isSnapshot = isSnapshot;
     range.limit = limit;
     range.cursor = cursor;
     range.hasEmptyBound = hasEmptyBound;

@@ -1,12 +1,16 @@
 package memdb.client;
 
+import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ThreadLocalRandom;
 
-/** The rows of a {@link Range}. */
+/** The rows of a {@link Range} or an {@link IndexQuery}. */
 public final class RangeCursor extends Cursor<RangeRow> {
   private final RangeMessages messages;
   private final long timeoutMs;
+  /** Null in the main store. */
+  private final Fetcher<RangeMessages.Page> inSpace;
+  private boolean wantsOnlySpaces;
   private long rowsLeft;
   /** Where the next page begins. */
   private byte[] position;
@@ -21,12 +25,27 @@ public final class RangeCursor extends Cursor<RangeRow> {
   private Operation<RangeMessages.Page> operation;
 
   RangeCursor(Engine engine, Range range, Option[] options) {
+    this(engine, new RangeMessages(Arguments.given("range", range), engine.settings.prefix().bytes(), 0, false),
+        new Choices("range", Choices.TIMEOUT, options).timeoutMsOr(engine.settings.timeoutMs()), null);
+  }
+
+  RangeCursor(Engine engine, SpacePages pages) {
+    this(engine, pages.messages, 0, new Fetcher<>(engine, pages));
+  }
+
+  private RangeCursor(Engine engine, RangeMessages messages, long timeoutMs, Fetcher<RangeMessages.Page> inSpace) {
     super(engine);
-    messages = new RangeMessages(Arguments.given("range", range), engine.settings.prefix().bytes());
-    timeoutMs = new Choices("range", Choices.TIMEOUT, options).timeoutMsOr(engine.settings.timeoutMs());
-    rowsLeft = range.limit;
+    this.messages = messages;
+    this.timeoutMs = timeoutMs;
+    this.inSpace = inSpace;
+    rowsLeft = messages.range().limit;
     position = messages.positionOfCursor();
     taken = position;
+  }
+
+  RangeCursor onlySpaces() {
+    wantsOnlySpaces = true;
+    return this;
   }
 
   /** {@return what {@link Range#after} takes to go on after the last row that was taken; nothing at the end} */
@@ -36,6 +55,10 @@ public final class RangeCursor extends Cursor<RangeRow> {
 
   @Override
   void fetch() {
+    if (inSpace != null) {
+      inSpace.fetch(this::onPage, this::onFailure);
+      return;
+    }
     Receiver<RangeMessages.Page> receiver = Receiver.soon(engine.loop, this::onPage, error -> {
       if (operation != null) onFailure(error);
     });
@@ -47,8 +70,14 @@ public final class RangeCursor extends Cursor<RangeRow> {
 
   @Override
   void stopFetch() {
-    engine.dispatcher.abort(operation);
+    if (inSpace != null) inSpace.stopFetch();
+    else engine.dispatcher.abort(operation);
     operation = null;
+  }
+
+  @Override
+  void onEnded() {
+    if (inSpace != null) inSpace.close();
   }
 
   @Override
@@ -58,17 +87,18 @@ public final class RangeCursor extends Cursor<RangeRow> {
   }
 
   private void onPage(RangeMessages.Page page) {
-    // Each page must advance, so that a faulty node cannot keep the range going for ever.
-    if (!page.isLast() && messages.compare(page.next(), position) < (page.isBuilding() ? 0 : 1)) {
-      String message = "A node answered a range with a position that is not behind the one asked for.";
-      onFailure(new MemDbException(ErrorCode.BAD_REQUEST, message));
+    if (!messages.advances(page, position)) {
+      onFailure(Failures.stuckRange());
       return;
     }
     era = engine.session.era;
     position = page.next();
-    rowsLeft -= page.rows().size();
-    if (page.isLast() && page.rows().isEmpty()) hasEnded = true;
-    else if (page.isLast()) lastRow = page.rows().get(page.rows().size() - 1);
-    onItems(page.rows(), page.isLast() || rowsLeft == 0);
+    List<RangeRow> rows = wantsOnlySpaces
+        ? page.rows().stream().filter(row -> row.collection().equals(Optional.of("space"))).toList()
+        : page.rows();
+    rowsLeft -= rows.size();
+    if (page.isLast() && rows.isEmpty()) hasEnded = true;
+    else if (page.isLast()) lastRow = rows.get(rows.size() - 1);
+    onItems(rows, page.isLast() || rowsLeft == 0);
   }
 }

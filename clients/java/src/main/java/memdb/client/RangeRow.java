@@ -4,12 +4,15 @@ import java.util.Optional;
 
 /** A key with its value, or a collection or a folder, which have none. */
 public final class RangeRow {
+  /** Its place in the range: its key, or its position in an index. */
+  final byte[] name;
   private final byte[] key;
   private final byte[] value;
   private final String collection;
   private final boolean isFolder;
 
-  RangeRow(byte[] key, byte[] value, String collection, boolean isFolder) {
+  RangeRow(byte[] name, byte[] key, byte[] value, String collection, boolean isFolder) {
+    this.name = name;
     this.key = key;
     this.value = value;
     this.collection = collection;

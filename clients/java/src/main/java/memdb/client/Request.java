@@ -18,7 +18,7 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     ADD,
     /** One attempt of a serial operation. */
     SERIAL,
-    /** The long poll of a watch. It may take seconds, and counts neither as silence nor towards maxInFlight. */
+    /** The long poll of a watch or a worker. It may take seconds, and counts neither as silence nor towards maxInFlight. */
     HELD,
     /** An internal request of the client, bound to one connection. It is never retried. */
     OWN;
@@ -34,22 +34,29 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     }
   }
 
-  /** The replicas of a key or counter, or of a partition if the name is null. Skips the first {@code skip}. */
-  record Target(byte[] name, boolean isCounter, int partition, int skip) {
+  /**
+   * The replicas of a key or counter, or of a partition if the name is null. Skips the first {@code skip}.
+   * Unless {@code node} is 0, the request is for that node alone, and is never retried.
+   */
+  record Target(byte[] name, boolean isCounter, int partition, int skip, int node) {
     static Target key(byte[] key) {
-      return new Target(key.clone(), false, 0, 0);
+      return new Target(key.clone(), false, 0, 0, 0);
     }
 
     static Target counter(byte[] name) {
-      return new Target(name.clone(), true, 0, 0);
+      return new Target(name.clone(), true, 0, 0, 0);
     }
 
     static Target partition(int partition) {
-      return new Target(null, false, partition, 0);
+      return new Target(null, false, partition, 0, 0);
+    }
+
+    static Target node(int number) {
+      return new Target(null, false, 0, 0, number);
     }
 
     Target skipping(int count) {
-      return new Target(name, isCounter, partition, count);
+      return new Target(name, isCounter, partition, count, node);
     }
   }
 }

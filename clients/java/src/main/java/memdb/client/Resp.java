@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** Reads a reply in version 2 of Redis's protocol, value by value. A value of another type is a MalformedException. */
 record Resp(BodyReader body) {
@@ -31,6 +32,45 @@ record Resp(BodyReader body) {
     return bytes;
   }
 
+  byte[] bytesOrNull() {
+    return optional(Resp::bytes).orElse(null);
+  }
+
+  String text() {
+    return Arguments.text(bytes());
+  }
+
+  boolean isNil() {
+    return body.peek(0) != '+' && body.peek(0) != ':' && body.peek(1) == '-';
+  }
+
+  boolean isInteger() {
+    return body.peek(0) == ':';
+  }
+
+  /** Begins an array, and returns the number of its items. */
+  long length() {
+    return number(line('*'));
+  }
+
+  /** Begins an array whose items the caller knows. */
+  Resp array() {
+    length();
+    return this;
+  }
+
+  /** An array of integers and strings, which are Long and byte[]. Nil is an empty list. */
+  List<Object> scalars() {
+    return isNil() ? List.of() : list(item -> item.isInteger() ? item.integer() : item.bytes());
+  }
+
+  /** Reads the status of a commit with so many adds. */
+  List<Long> sums(int count) {
+    List<Long> sums = Stream.of(line('+').split(" ")).skip(1).map(Resp::number).toList();
+    if (sums.size() != count) throw new MalformedException(sums.size() + " sums for " + count + " adds");
+    return sums;
+  }
+
   double score() {
     try {
       return Double.parseDouble(Arguments.text(bytes()).replace("inf", "Infinity"));
@@ -41,7 +81,7 @@ record Resp(BodyReader body) {
 
   /** Begins the reply to a scan, and returns its cursor. The items follow. */
   long cursor() {
-    if (number(line('*')) != 2) throw new MalformedException("a page that is no cursor with items");
+    if (length() != 2) throw new MalformedException("a page that is no cursor with items");
     return number(Arguments.text(bytes()));
   }
 
@@ -53,17 +93,18 @@ record Resp(BodyReader body) {
 
   /** Nil, the reply for an absent key, is an empty list. */
   <T> List<T> list(Function<Resp, T> read) {
-    return items(1, read);
+    return groups(1, read);
   }
 
   /** Reads an array of which {@code read} takes two values at a time. */
   <T> List<T> pairs(Function<Resp, T> read) {
-    return items(2, read);
+    return groups(2, read);
   }
 
-  private <T> List<T> items(int values, Function<Resp, T> read) {
+  /** Reads an array of which {@code read} takes so many values at a time. */
+  <T> List<T> groups(int values, Function<Resp, T> read) {
     List<T> items = new ArrayList<>();
-    for (long left = number(line('*')); left > 0; left -= values) items.add(read.apply(this));
+    for (long left = length(); left > 0; left -= values) items.add(read.apply(this));
     return items;
   }
 

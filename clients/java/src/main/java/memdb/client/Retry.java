@@ -16,14 +16,14 @@ final class Retry {
 
   private Retry() {}
 
-  /** Whether a request of this kind may go to another node without an answer. */
-  static boolean mayMove(Request.Kind kind) {
-    return kind != Request.Kind.OWN && !kind.acts();
+  /** Whether a request may go to another node without an answer. */
+  static boolean mayMove(Operation<?> operation) {
+    return !operation.isBound() && !operation.kind.acts();
   }
 
   /** Whether a retry after this refusal is safe and may help. It is not after an unbounded write in doubt. */
   static boolean mayRepeat(Operation<?> operation, MemDbException error) {
-    if (operation.kind == Request.Kind.OWN || operation.role == Operation.Role.LEFT) return false;
+    if (operation.isBound() || operation.role == Operation.Role.LEFT) return false;
     if (error.isAtLastingLimit()) return false;
     return error.isRetryable() && (error.outcome() == Outcome.NOT_APPLIED || operation.isRepeatable());
   }
@@ -45,7 +45,8 @@ final class Retry {
   static double delayMs(Operation<?> operation, MemDbException error, int replicas) {
     int attempts = operation.attempts + 1;
     if (!mayRepeat(operation, error)) return NEVER;
-    boolean isPatient = operation.engine.settings.waitForMajority() && operation.kind != Request.Kind.HELD;
+    boolean isPatient = operation.engine.settings.waitForMajority() && operation.kind != Request.Kind.HELD
+        && (operation.caller == null || operation.caller.waitsForMajority);
     if (error.code() == ErrorCode.UNAVAILABLE && !isPatient && attempts >= replicas * IMPATIENT_PASSES) return NEVER;
     // Only this node refuses, and another replica has not been asked yet.
     boolean isElsewhere = error.code() == ErrorCode.SHUTTING_DOWN || error.code() == ErrorCode.NOT_REPLICA;

@@ -59,6 +59,11 @@ final class Routes {
     return pick(hashOf(target.name(), target.isCounter()), target.skip() + attempts);
   }
 
+  /** Null while that node is not connected. */
+  Link ofNode(int number) {
+    return nodes.stream().filter(node -> node.number == number && node.up != null).map(node -> node.up).findAny().orElse(null);
+  }
+
   Link pick(int hash, int skip) {
     return owner(KeyHash.partition(hash, topology.partitions()), skip);
   }

@@ -22,6 +22,8 @@ final class SerialCall<T> extends Call<T> {
 
   /** See {@link Operation#isUrgent}. */
   boolean isUrgent;
+  /** False if it fails soon without a majority, whatever the settings are. */
+  boolean waitsForMajority = true;
   /** Whether it is a plain write, which has an id only because its key is serial. */
   boolean isPlain;
   /** Its place in {@link CallOrder}, which it keeps from attempt to attempt; null if it has none. */

@@ -3,6 +3,7 @@ package memdb.client;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Base64;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.function.BiFunction;
@@ -44,7 +45,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
 
   static SerialRequest<ChangeResult> change(byte[] key, Change change) {
     Expiry ttl = Expiry.after(change.ttlMs);
-    return onKey(Wire.CHANGE, 0, key, ttl, NOTHING, change.encode(), frame -> changeResult(frame, change));
+    return onKey(Wire.CHANGE, 0, key, ttl, NOTHING, change.encode(), frame -> changeResult(frame.body(), change));
   }
 
   /** A change that edits a lock. The reader gets the key's value after it, or null. */
@@ -64,8 +65,8 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return onKey(Wire.EXECUTE, 0, key, Expiry.NEVER, NOTHING, commands, reader);
   }
 
-  static <T> SerialRequest<T> executeInSpace(byte[] space, byte[] commands, Function<Frame, T> reader) {
-    return onKey(Wire.SPACE_EXECUTE, 0, space, Expiry.NEVER, NOTHING, commands, reader);
+  static SerialRequest<Replies> executeInSpace(byte[] space, List<List<byte[]>> commands) {
+    return onKey(Wire.SPACE_EXECUTE, 0, space, Expiry.NEVER, NOTHING, Words.encode(commands), Replies::of);
   }
 
   static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts, Expiry expiry) {
@@ -134,10 +135,11 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(opcode, Request.Kind.SERIAL, filled, target.skipping(copy), this::answer);
   }
 
-  /** In the reply to a cas, a change or a tryAdd, the flag "applied" follows the stamp. */
+  /** In the reply to a cas, a change, a tryAdd or commands, the flag "applied" follows the stamp. */
   private Answer<T> answer(Frame frame) {
-    if (opcode == Wire.EXECUTE || opcode == Wire.SPACE_EXECUTE) return Command.answer(frame, reader);
-    boolean isConditional = opcode == Wire.CAS || opcode == Wire.CHANGE || opcode == Wire.COUNTER_TRY_ADD;
+    if (opcode == Wire.EXECUTE) return Command.answer(frame, reader);
+    boolean isConditional = opcode == Wire.CAS || opcode == Wire.CHANGE || opcode == Wire.COUNTER_TRY_ADD
+        || opcode == Wire.SPACE_EXECUTE;
     boolean isRefused = isConditional && frame.body().peek(Wire.STAMP_BYTES) == 0;
     return new Answer<>(reader.apply(frame), !isRefused, null);
   }
@@ -174,8 +176,7 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return body.finish(new CasResult(applied, new Version(hasActual ? body.bytes(body.remaining()) : null, stamp, 0)));
   }
 
-  private static ChangeResult changeResult(Frame frame, Change change) {
-    BodyReader body = frame.body();
+  static ChangeResult changeResult(BodyReader body, Change change) {
     Stamp stamp = body.stamp();
     boolean applied = body.flag();
     boolean hasValue = body.flag();

@@ -8,8 +8,8 @@ import java.util.TreeSet;
 
 /** Builds the calls of {@link SetOf} and {@link AsyncSetOf}. */
 final class SetCalls<T> extends CollectionCalls<T> {
-  SetCalls(Engine engine, byte[] key, Elements<T> elements) {
-    super(engine, key, elements, "scard");
+  SetCalls(Home home, byte[] key, Elements<T> elements) {
+    super(home, key, elements, "scard");
   }
 
   Call<Boolean> add(T member, Option[] options) {

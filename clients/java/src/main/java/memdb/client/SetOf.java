@@ -20,7 +20,7 @@ public final class SetOf<T> extends CollectionOf {
 
   /** {@return the same set, with elements of any bytes} */
   public SetOf<byte[]> asBytes() {
-    return new SetOf<>(new SetCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new SetOf<>(new SetCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** Adds a member, and returns whether it is new. */

@@ -27,13 +27,20 @@ final class SingleOperation<T> extends Operation<T> {
   @Override
   void route(Routes routes) {
     Request.Target target = request.target();
+    if (isBound()) {
+      Link own = routes.ofNode(target.node());
+      if (own != null) operations.sendOrQueue(this, own);
+      else operations.fail(this, Failures.at(target.node(), ErrorCode.UNAVAILABLE, "The node is not connected.", null));
+      return;
+    }
     if (target.name() == null) {
       operations.sendInTurn(this, null, routes.find(target, skip()));
       return;
     }
     hash = routes.hashOf(target.name(), target.isCounter());
     if (kind == Request.Kind.SERIAL && !target.isCounter()) operations.sharedReads.noteSerialWrite(hash);
-    if (role == Role.MAIN && !isUrgent && !makesNoMoreAttempts()) enter(target);
+    boolean isOrdered = !isUrgent && request.opcode() != Wire.SPACE_QUERY && request.opcode() != Wire.SPACE_EXECUTE;
+    if (role == Role.MAIN && isOrdered && !makesNoMoreAttempts()) enter(target);
     Place inLine = caller == null ? place : caller.place;
     if (inLine != null && inLine.isSealed) {
       operations.fail(this, Failures.followed(lastError));

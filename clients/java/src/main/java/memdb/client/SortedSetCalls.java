@@ -10,8 +10,8 @@ import java.util.function.Function;
 
 /** Builds the calls of {@link SortedSetOf} and {@link AsyncSortedSetOf}. */
 final class SortedSetCalls<T> extends CollectionCalls<T> {
-  SortedSetCalls(Engine engine, byte[] key, Elements<T> elements) {
-    super(engine, key, elements, "zcard");
+  SortedSetCalls(Home home, byte[] key, Elements<T> elements) {
+    super(home, key, elements, "zcard");
   }
 
   Call<Boolean> add(T member, double score, Option[] options) {

@@ -23,7 +23,7 @@ public final class SortedSetOf<T> extends CollectionOf {
 
   /** {@return the same sorted set, with elements of any bytes} */
   public SortedSetOf<byte[]> asBytes() {
-    return new SortedSetOf<>(new SortedSetCalls<>(calls.engine, calls.key, Elements.BYTES));
+    return new SortedSetOf<>(new SortedSetCalls<>(calls.home, calls.key, Elements.BYTES));
   }
 
   /** Adds a member or changes its score, and returns whether the member is new. */

@@ -16,8 +16,8 @@ public final class Watch extends Cursor<WatchEvent> {
   static final int WAITING_MAX = 2048;
   /** How long a reply may take beyond the wait time that the request names. */
   private static final int ANSWER_MS = 5000;
-  private static final int PAUSE_FIRST_MS = 20;
-  private static final int PAUSE_MAX_MS = 1000;
+  static final int PAUSE_FIRST_MS = 20;
+  static final int PAUSE_MAX_MS = 1000;
 
   private final WatchState state;
   /** 0 for a watch that retries for ever. */

@@ -23,6 +23,7 @@ public final class WatchEvent {
   private final Version version;
   private final String collection;
   private final String token;
+  private boolean isWhole;
 
   /** Key and version are null for a gap and for synced. */
   WatchEvent(Kind kind, byte[] key, Version version, String collection, String token) {
@@ -41,6 +42,11 @@ public final class WatchEvent {
   /** {@return the token to pass to {@link Option#from}, to resume after this event} */
   public String token() {
     return token;
+  }
+
+  /** {@return in a space, whether all events up to this one are a state that the space had} It is false in the main store. */
+  public boolean isWhole() {
+    return isWhole;
   }
 
   /** {@return the key of a put or a delete as text} Other events throw {@link IllegalStateException}. */
@@ -91,6 +97,12 @@ public final class WatchEvent {
 
   WatchEvent without(KeyPrefix prefix) {
     return new WatchEvent(kind, prefix.shown(key), version, collection, token);
+  }
+
+  WatchEvent asWhole(String newer) {
+    WatchEvent event = withToken(newer);
+    event.isWhole = true;
+    return event;
   }
 
   WatchEvent withToken(String newer) {

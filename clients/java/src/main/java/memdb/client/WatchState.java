@@ -18,8 +18,8 @@ final class WatchState {
   /** Special tokens: "start" begins with a gap and lists all keys, and "now" skips both. */
   static final String FROM_START = "start";
   static final String FROM_NOW = "now";
-  /** The longest token of a cluster has 11,000 characters. */
-  private static final Pattern TOKEN = Pattern.compile("[\\w-]{1,12000}");
+  /** The token of a space may contain a key. */
+  private static final Pattern TOKEN = Pattern.compile("[\\w-]{1,100000}");
   /** An idle watch polls this often, so its token stays far younger than the minute for which nodes keep deletions. */
   private static final int WAIT_MS = 10_000;
   /** Stamps of at least this many keys are kept, since every replica logs a change and two replies may have it. */
@@ -65,12 +65,20 @@ final class WatchState {
     this.reportsCollections = reportsCollections;
     String given = from == null || from.isBlank() ? FROM_START : from.strip();
     isFromNow = given.equals(FROM_NOW);
-    if (isFromNow || given.equals(FROM_START)) return;
+    if (!isFromNow && !given.equals(FROM_START)) token = bytesOf(given);
+  }
+
+  /** Throws MemDbException for what is no token. */
+  static byte[] bytesOf(String given) {
     // No valid base64 has a length of 4n + 1.
     if (!TOKEN.matcher(given).matches() || given.length() % 4 == 1) {
       throw Failures.badArgument("from is the token of an event, \"start\" or \"now\"; this one is none of them.");
     }
-    token = Base64.getUrlDecoder().decode(given);
+    return Base64.getUrlDecoder().decode(given);
+  }
+
+  static String textOf(byte[] token) {
+    return Base64.getUrlEncoder().withoutPadding().encodeToString(token);
   }
 
   /**
@@ -79,7 +87,7 @@ final class WatchState {
    */
   String token() {
     if (isFromNow) return FROM_NOW;
-    return isListing || token.length == 0 ? FROM_START : Base64.getUrlEncoder().withoutPadding().encodeToString(token);
+    return isListing || token.length == 0 ? FROM_START : textOf(token);
   }
 
   /** Makes a watch from "now" that has had no reply begin with a gap, since that moment has passed. */

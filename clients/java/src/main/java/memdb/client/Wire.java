@@ -10,7 +10,11 @@ final class Wire {
 
   static final int PING = 0x01;
   static final int TOPOLOGY = 0x02;
+  static final int SPACE_QUERY = 0x04;
   static final int SPACE_EXECUTE = 0x05;
+  static final int SPACE_PINNED = 0x06;
+  static final int JOB_OFFERS = 0x07;
+  static final int DELETE_MANY = 0x0f;
   static final int GET = 0x10;
   static final int SET = 0x11;
   static final int DELETE = 0x12;
@@ -70,6 +74,8 @@ final class Wire {
 
   /** The oldest cluster format in which this client works. */
   static final int FORMAT_OLDEST = 9;
+  /** From this one on, spaces have changes, guards of ranges, pins, indexes and jobs. */
+  static final int FORMAT_OF_MARKS = 10;
   /** The newest one that it knows. It states that as its highest version in the handshake. */
   static final int FORMAT_HIGHEST = 10;
   /** The body of a ping that is a probe. */

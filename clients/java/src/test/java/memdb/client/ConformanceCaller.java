@@ -18,8 +18,10 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
- * Calls the operations of test/system/conformance/cases.txt for test/system/java/java-caller.ts. A line that it reads has a number,
- * and either an operation with its key, URL, count of nodes, time limit, the setting that is off and the wait for a silent node, or the word "close".
+ * Calls the operations of test/system/conformance/cases.txt for test/system/java/java-caller.ts. A line that it reads
+ * has a number,
+ * and either an operation with its key, URL, count of nodes, time limit, the setting that is off and the wait for a
+ * silent node, or the word "close".
  */
 final class ConformanceCaller {
   private static final Map<String, MemDb> CLIENTS = new ConcurrentHashMap<>();
@@ -76,6 +78,7 @@ final class ConformanceCaller {
       case "delete" -> done(() -> db.delete(key));
       case "get-many" -> db.getMany(List.of(key)).get(0).value().orElseThrow();
       case "set-many" -> done(db.setMany(Map.of(key, "new")).get(0)::value);
+      case "delete-many" -> done(db.deleteMany(List.of(key, key + "2")).get(0)::value);
       case "add" -> done(() -> db.counter(key).addPlain(1));
       case "counter-get" -> db.counter(key).get();
       case "serial-set" -> done(() -> db.set(key, "new", Consistency.SERIAL));
@@ -85,8 +88,8 @@ final class ConformanceCaller {
       case "cas-and-resolve" -> resolved(db, "cas", key);
       case "serial-add-and-resolve" -> resolved(db, "serial-add", key);
       case "keys" -> db.keys("").stream().collect(Collectors.joining(" "));
-      case "watch" -> db.watch(key).stream().limit(3).map(event -> word(event.kind())).collect(Collectors.joining(" "));
-      default -> throw new IllegalArgumentException("there is no operation " + operation);
+      case "watch" -> kindsOf(db.watch(key));
+      default -> ConformanceSpaces.call(db, operation, key);
     };
   }
 
@@ -98,7 +101,12 @@ final class ConformanceCaller {
     }
   }
 
-  private static String done(Runnable call) {
+  /** Those of the first three events. */
+  static String kindsOf(Cursor<WatchEvent> watch) {
+    return watch.stream().limit(3).map(event -> word(event.kind())).collect(Collectors.joining(" "));
+  }
+
+  static String done(Runnable call) {
     call.run();
     return "done";
   }
@@ -111,7 +119,7 @@ final class ConformanceCaller {
     }
   }
 
-  private static String named(MemDbException error) {
+  static String named(MemDbException error) {
     return word(error.code()) + " " + word(error.outcome()) + (error.operationId().isPresent() ? " id" : "");
   }
 

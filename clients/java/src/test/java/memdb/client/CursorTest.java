@@ -142,9 +142,8 @@ class CursorTest extends WithFakeNodes {
     BodyWriter page = new BodyWriter(28).u8(1).zeros(11).u32(4);
     for (char key : "dbac".toCharArray()) page.u16(1).u8(key);
     asked(1).reply(0, page.finish());
-    FakeNode.Asked first = asked(1);
-    assertEquals("b=c=", first.entry() + asked(1).entry());
-    first.confirm();
+    BodyWriter secondIsRefused = new BodyWriter(32).u32(2).zeros(16).u32(2).u16(ErrorCode.OVERLOADED.number).u8(0).u8(1);
+    deletion('b', 'c').reply(0, secondIsRefused.zeros(4).finish());
     untilStatistics("one key is deleted", statistics -> statistics.succeeded() == 2);
     assertTrue(count.cancel(true));
     Throwable cancelled = Checks.result(count.handle((value, error) -> error));
@@ -160,15 +159,20 @@ class CursorTest extends WithFakeNodes {
     BodyWriter page = new BodyWriter(35).u8(1).zeros(11).u32(4);
     page.u16(5).bytes(new byte[] {-1, 'd', 'b', 1, 'k'}).u16(4).bytes(new byte[] {-1, 'd', 'b', -1});
     asked(1).reply(0, page.u16(1).u8('y').u16(1).u8('z').finish());
-    asked(1).refuse(ErrorCode.WRONG_TYPE, Outcome.NOT_APPLIED);
-    FakeNode.Asked last = asked(1);
-    assertEquals("z=", last.entry());
-    last.confirm();
+    BodyWriter firstIsLock = new BodyWriter(36).u32(2).u32(1).zeros(28);
+    deletion('y', 'z').reply(0, firstIsLock.finish());
     FakeNode.Asked drop = asked(1);
     assertEquals(Wire.SPACE_EXECUTE, drop.opcode());
     drop.refuse(ErrorCode.WRONG_TYPE, Outcome.NOT_APPLIED);
     assertEquals(1, Checks.result(count));
     assertNothingMoreIsSent();
+  }
+
+  /** The next request, which must delete these two keys. */
+  private FakeNode.Asked deletion(char first, char second) {
+    FakeNode.Asked asked = asked(1);
+    assertEquals(Wire.DELETE_MANY + "\2\0\2\0\1\0" + first + "\1\0" + second, asked.opcode() + Arguments.text(asked.body()));
+    return asked;
   }
 
   private long chunksOfNodeTwo() {

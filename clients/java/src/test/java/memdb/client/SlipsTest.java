@@ -16,6 +16,9 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Makes each call of test/client/slips.txt with every slip that compiles. It must be refused, and send nothing. */
@@ -31,6 +34,10 @@ class SlipsTest extends WithFakeNodes {
 
   private record Row(List<String> kinds, List<String> takes) {}
 
+  /** The calls whose arguments are of other kinds than in TypeScript. They take none of the options above. */
+  private static final Map<String, Row> SPACE_ROWS = Stream.of("query", "count", "changes", "enqueue", "cancel")
+      .collect(Collectors.toMap(name -> name, name -> new Row(List.of(), List.of())));
+
   private final List<String> accepted = new ArrayList<>();
   private int slips;
 
@@ -39,12 +46,15 @@ class SlipsTest extends WithFakeNodes {
     connect(1);
     Map<String, Row> rows = rows();
     Map<String, Object> handles = Map.of("db", db, "counter", db.counter("k"), "hash", db.hash("k"),
-        "setOf", db.setOf("k"), "sortedSet", db.sortedSet("k"), "list", db.list("k"));
+        "setOf", db.setOf("k"), "sortedSet", db.sortedSet("k"), "list", db.list("k"), "space", db.space("k"));
     for (Map.Entry<String, Object> handle : handles.entrySet()) {
       for (Method method : handle.getValue().getClass().getMethods()) {
         if (!List.of(method.getParameterTypes()).contains(Option[].class)) continue;
         String name = method.getDeclaringClass() == CollectionOf.class ? "hash" : handle.getKey();
         Row row = rows.get(name + "." + method.getName());
+        if (row == null && name.equals("space")) {
+          row = rows.getOrDefault("db." + method.getName(), SPACE_ROWS.get(method.getName()));
+        }
         if (row == null) accepted.add("the table lacks " + method);
         else slip(handle.getValue(), method, row);
       }
@@ -113,7 +123,8 @@ class SlipsTest extends WithFakeNodes {
     if (type == Map.class) return Map.of("k", name.equals("addMany") ? (Object) 1.0 : "1");
     if (type.isPrimitive()) return 1;
     return Map.<Class<?>, Object>of(byte[].class, bytes, Option[].class, new Option[0], Change.class, Change.keep(),
-            Range.class, Range.prefix("k:"), Duration.class, Duration.ofHours(1), Instant.class, Instant.now())
+            Range.class, Range.prefix("k:"), Duration.class, Duration.ofHours(1), Instant.class, Instant.now(),
+            Function.class, Function.identity(), IndexQuery.class, Index.of("t", "f").by())
         .getOrDefault(type, "k");
   }
 
