@@ -110,6 +110,8 @@ staged('--if-absent fails for a space that lacks keys, unless it may add them', 
     t.regex(await run('import --if-absent --merge-spaces', file), RegExp(`^0 ${size - 1} keys stored .*; 1 existed`));
     t.deepEqual([await values(name), await db.space(name).expiresAt()], [{ a: size - 1, n: 2 }, undefined]);
     t.is(await run('import --if-absent', file), `0 0 keys stored; ${size} existed and stay as they are\n`);
+    t.regex(await run('import --merge-spaces', file), /^0 /);
+    t.deepEqual([await values(name), await db.space(name).expiresAt()], [{ a: size, n: 1 }, undefined]);
   }
 });
 
@@ -124,7 +126,11 @@ staged('a merge writes keys of all types, and their expiries', {}, async (t, sta
       ),
     );
   await writeTenants(stage.db, stage.ports.clock.wallMs(), 'shop:');
-  for (const name of names) await copy.db.space(name).set('own', 'v');
+  for (const name of names) {
+    await copy.db.space(name).set('own', 'v');
+    const expiresAt = await original.db.space(name).expiresAt();
+    if (expiresAt !== undefined) await copy.db.space(name).expire({ expiresAt });
+  }
   const file = fileWith((await original.memdb(['export'])).text);
   t.like(await copy.memdb(['import', 'f', '--merge-spaces'], file), {
     code: 0,

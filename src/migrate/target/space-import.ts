@@ -4,12 +4,11 @@ import { idOf } from '../key-address.js';
 import { type Contents, ExtraCounts } from '../space-extras.js';
 import { commitSpace } from './commit-space.js';
 import { ExtrasMerge } from './extras-merge.js';
-import { CollectionError, KeyCommands, orThrow } from './key-commands.js';
+import { CollectionError, KeyCommands } from './key-commands.js';
 import { KeyWriter } from './key-writer.js';
 import { hasEnded, requireFormat } from './space-formats.js';
 import { type GuardOptions, SpaceGuard } from './space-guard.js';
 import { StagedCollection } from './staged-collection.js';
-import { spaceExpiryCommands } from './write-commands.js';
 import { isItemError, type PartWriter, refusalOf, type WriteOptions } from './write-options.js';
 
 export interface SpaceImportOptions extends Omit<WriteOptions, 'onRefused'>, GuardOptions {
@@ -130,11 +129,11 @@ export class SpaceImport implements PartWriter {
     this.#counts.addRemoved(removed);
   }
 
-  /** Writes the keys into the space in batches, as into an atomic database, and then the extras that it lacks. */
+  /** Writes the keys into the space in batches, as into an atomic database, and then the extras that it lacks. The file's expiry would end its other keys too. */
   async #merge(part: SpacePart): Promise<void> {
     this.#waiting.push(part);
     if (part.hasMore) return;
-    const { keepsExisting, nowMs, onRefusedKeys } = this.#options;
+    const { onRefusedKeys } = this.#options;
     const onRefused = (place: string, reason: string): void => onRefusedKeys(place, reason, 1);
     const writer = new KeyWriter({ ...this.#options, space: part.key, unchanged: undefined, onRefused });
     const place = `${this.#place}, in the space ${showValue(part.key)}`;
@@ -146,8 +145,6 @@ export class SpaceImport implements PartWriter {
     for (const waiting of this.#waiting) await extras.add(waiting.extras);
     this.#counts.extras.stored.add(extras.written);
     this.#counts.extras.kept.add(extras.kept);
-    const expiry = keepsExisting ? [] : spaceExpiryCommands(part, nowMs());
-    if (expiry.length > 0) orThrow(await this.#commands.attempt(part.key, expiry, true));
     this.#counts.spaces += Number(writer.written + extras.written.total > 0);
     this.#counts.stored += writer.written;
     this.#counts.kept += writer.kept;

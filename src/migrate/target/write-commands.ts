@@ -80,7 +80,7 @@ function fitsCommit(entry: KeyEntry): boolean {
 }
 
 /** The command that sets the expiry of a space; none if it has none. */
-export function spaceExpiryCommands(space: SpacePart, nowMs: number): Words[] {
+function spaceExpiryCommands(space: SpacePart, nowMs: number): Words[] {
   return expiryCommands(space, nowMs).map(([name, ms]) => [
     SpaceCommand.expire,
     name === 'pexpire' ? 'px' : 'pxat',
