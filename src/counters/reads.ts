@@ -21,7 +21,7 @@ import {
 import type { Health } from '../cluster/health/health.js';
 import { THRESHOLDS } from '../cluster/health/thresholds.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { BEGIN_DELETION } from '../model/counter-register.js';
+import { BEGIN_DELETION, DELETION_MS_MAX } from '../model/counter-register.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -104,6 +104,8 @@ class CounterRead extends QuorumRead {
   deletion = 0n;
   /** A deletion spares the entries above this Lamport counter. */
   removesUpTo: number = Number.POSITIVE_INFINITY;
+  /** When its first round was asked for. */
+  begunAtMs = 0;
 
   get isDeletion(): boolean {
     return this.opcode === Opcode.counterDelete;
@@ -357,6 +359,9 @@ export class CounterReads extends QuorumReads<CounterRead> {
       read.holders = read.answered;
       return;
     }
+    // Another node may have ended the deletion, and later adds may have been read since. Half the time allows for its clock.
+    if (read.deletion !== 0n && this.#options.turn.nowMs - read.begunAtMs > DELETION_MS_MAX / 2)
+      read.removesUpTo = Number(read.deletion);
     if (read.isDeletion) read.merged.removeAll(read.removesUpTo);
     else read.merged.dropEnded(this.#options.turn.wallMs);
     // That removal may be of a deletion which the register has begun after the other replicas answered.
@@ -383,6 +388,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     });
     this.forget(read);
     read.awaitedLsn = 0;
+    read.begunAtMs = this.#options.turn.nowMs;
     const replyTo = { target, opcode, correlation: 0, deadlineMs, isPatient };
     this.#options.onRegister(replyTo, name, hash, new Map(), consistency, BEGIN_DELETION);
   }

@@ -124,3 +124,6 @@ export function registerWithoutResults({ value, operations }: SerialState): Uint
 export function isInt64(number: bigint): boolean {
   return BigInt.asIntN(64, number) === number;
 }
+
+/** A counter's deletion that has not ended after this time has probably lost its coordinator. */
+export const DELETION_MS_MAX = 3000;

@@ -1,13 +1,10 @@
 import { addLiveParts, capabilitiesOf } from '@memdb/protocol';
-import { BEGIN_DELETION, Mark } from '../model/counter-register.js';
+import { BEGIN_DELETION, DELETION_MS_MAX, Mark } from '../model/counter-register.js';
 import type { RegisterParts } from '../model/register-parts.js';
 import type { CounterSums } from './counter-add.js';
 import type { SerialOperation } from './operation.js';
 
 // How a counter's register is read and deleted (docs/design/counters.md#deletions).
-
-/** A deletion that has not ended after this time has probably lost its coordinator. */
-const DELETION_MS_MAX = 3000;
 
 /** Applies a step of a deletion, which gets this Lamport counter. The first step returns the amount with which the last one names it. */
 export function deleteFromRegister(

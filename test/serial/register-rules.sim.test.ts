@@ -81,3 +81,24 @@ test('a deletion whose coordinator dies takes effect whole or not at all, and sp
     });
   t.deepEqual([...outcomes].sort(), ['failed 0', 'failed 105', 'ok 0']);
 });
+
+test('a coordinator that wakes after another node has ended its deletion spares the adds since', async (t) => {
+  const outcomes = new Set<string>();
+  for (let afterMs = 0; afterMs < 12; afterMs++)
+    await withClient({}, async (_db, cluster) => {
+      const [deleter, other] = await clientsAtEach(cluster);
+      await mixed(other, 'c');
+      const deletion = deleter.counter('c').delete({ timeoutMs: 60_000 });
+      await pass(cluster, afterMs);
+      cluster.world.pause('n1');
+      await pass(cluster, 4000);
+      await other.counter('c').get();
+      await pass(cluster, 500);
+      await addPlainly(other.counter('c'), 7n, 'quorum');
+      const before = await other.counter('c').get();
+      cluster.world.resume('n1');
+      await deletion;
+      outcomes.add(`${before} ${await other.counter('c').get()}`);
+    });
+  t.deepEqual([...outcomes].sort(), ['112 0', '7 7']);
+});
