@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 
 /**
- * Draws numbers from a serial key, a hash and an atomic database, so that nodes of two releases must agree on their
+ * Draws numbers from a serial key, a hash, an atomic database and a space, so that nodes of two releases must agree on their
  * proposers. No call may fail, and no number may be left out or drawn twice.
  */
 export class Tickets {
@@ -10,8 +10,8 @@ export class Tickets {
   readonly #done: Promise<void>;
   #isStopping = false;
 
-  constructor(db: Client) {
-    this.#done = this.#draw(db).catch((error) => {
+  constructor(db: Client, name = 'ticket') {
+    this.#done = this.#draw(db, name).catch((error) => {
       this.problem = error;
     });
   }
@@ -21,12 +21,16 @@ export class Tickets {
     await this.#done;
   }
 
-  async #draw(db: Client): Promise<void> {
+  async #draw(db: Client, name: string): Promise<void> {
     for (; !this.#isStopping; this.drawn++) {
       const numbers = await Promise.all([
-        db.change('ticket', { then: { add: 1 } }).then(({ sum }) => sum),
-        db.hash('tickets').increment('last', 1n),
-        db.database(16).hash('tickets').increment('last', 1n),
+        db.change(name, { then: { add: 1 } }).then(({ sum }) => sum),
+        db.hash(`${name}s`).increment('last', 1n),
+        db.database(16).hash(`${name}s`).increment('last', 1n),
+        db
+          .space(`${name} space`)
+          .transaction((tx) => tx.add('last', 1))
+          .then(({ sum }) => sum),
       ]);
       if (numbers.some((one) => Number(one) !== this.drawn + 1)) throw new Error(`${numbers} follow ${this.drawn}`);
     }

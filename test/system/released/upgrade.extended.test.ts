@@ -39,7 +39,7 @@ function readEveryKind(db: Client): Promise<unknown[]> {
   ]);
 }
 
-test("the previous release's cluster is upgraded under the load of its client, and its backup is restored", async (t) => {
+test("the previous release's cluster is upgraded under the load of its client and of the new one, and its backup is restored", async (t) => {
   t.timeout(20 * 60_000, 'the previous release is built');
   const checkout = buildCommit(t, previousCommit());
   if (checkout === undefined) {
@@ -78,18 +78,21 @@ test("the previous release's cluster is upgraded under the load of its client, a
 
   const ledger = new Ledger();
   const load = new Load(t, client, ledger);
-  const tickets = new Tickets(client);
-  t.teardown(() => tickets.stop());
+  const newClient = await cluster.connect({ timeoutMs: 20_000 });
+  const drawers = [new Tickets(client), new Tickets(newClient, 'new ticket')];
+  t.teardown(() => Promise.all(drawers.map((tickets) => tickets.stop())));
   const serves = async (): Promise<void> => {
-    const goal = tickets.drawn + 20;
     await load.more('acknowledged', 500);
-    await within(
-      deadlineMs,
-      () => tickets.drawn >= goal || tickets.problem !== undefined,
-      () => 'more tickets',
-    );
-    t.is(tickets.problem, undefined);
-    t.deepEqual(await readEveryKind(client), EVERY_KIND);
+    for (const tickets of drawers) {
+      const goal = tickets.drawn + 20;
+      await within(
+        deadlineMs,
+        () => tickets.drawn >= goal || tickets.problem !== undefined,
+        () => 'more tickets',
+      );
+      t.is(tickets.problem, undefined);
+    }
+    for (const db of [client, newClient]) t.deepEqual(await readEveryKind(db), EVERY_KIND);
     for (const filling of fillings) await filling.add(1);
   };
   const format = async (): Promise<number> => formatOf(await admin.admin.topology());
@@ -112,8 +115,11 @@ test("the previous release's cluster is upgraded under the load of its client, a
   await serves();
   for (const name of FILLINGS) t.true((await usedShare(admin, name)) < 1, name);
   await stopAndVerify(t, { client, ledger, load });
-  await tickets.stop();
-  t.is(tickets.problem, undefined);
+  for (const tickets of drawers) await tickets.stop();
+  t.deepEqual(
+    drawers.map(({ problem }) => problem),
+    [undefined, undefined],
+  );
   t.deepEqual(await readEveryKind(await cluster.connect({ timeoutMs: 20_000 })), EVERY_KIND);
 
   const fresh = await RealCluster.start(t, { nodes: 1 });
