@@ -1,6 +1,7 @@
 import { APPLICATION_MUTANTS } from './mutants-applications.js';
 import { ATOMIC_MUTANTS } from './mutants-atomic.js';
 import { BUCKET_MUTANTS } from './mutants-buckets.js';
+import { CHANGE_MUTANTS } from './mutants-changes.js';
 import { CHECKOUT_MUTANTS } from './mutants-checkouts.js';
 import { CLIENT_MUTANTS } from './mutants-client.js';
 import { COLLECTION_MUTANTS } from './mutants-collections.js';
@@ -16,7 +17,9 @@ import { FOLLOW_MUTANTS } from './mutants-follow.js';
 import { FULL_DISK_MUTANTS } from './mutants-full-disks.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { GROUP_MUTANTS } from './mutants-groups.js';
+import { INDEX_MUTANTS } from './mutants-indexes.js';
 import { INSPECTION_MUTANTS } from './mutants-inspection.js';
+import { JOB_MUTANTS } from './mutants-jobs.js';
 import { JOIN_MUTANTS } from './mutants-joins.js';
 import { JOURNAL_MUTANTS } from './mutants-journals.js';
 import { LOCK_MUTANTS } from './mutants-locks.js';
@@ -119,6 +122,9 @@ export const MUTANTS: readonly Mutant[] = [
   ...PROMOTION_MUTANTS,
   ...RANGE_MUTANTS,
   ...SPACE_MUTANTS,
+  ...CHANGE_MUTANTS,
+  ...INDEX_MUTANTS,
+  ...JOB_MUTANTS,
   ...STAGED_MUTANTS,
   ...DEFAULT_MUTANTS,
 ];

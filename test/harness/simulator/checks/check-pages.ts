@@ -62,7 +62,7 @@ export function childrenOf(body: string): string[] {
 }
 
 /** The current root of each key in the log that has one. */
-export function rootsOf(store: Store): (readonly [key: string, root: string])[] {
+export function rootsOf(store: Store): (readonly [key: string, root: string, expiresAtMs: number])[] {
   const keys = new Set<string>();
   for (const cursor = store.logCursor(0); cursor.next();) {
     const { kind, segment, keyStart, keyLength } = cursor;
@@ -71,7 +71,7 @@ export function rootsOf(store: Store): (readonly [key: string, root: string])[] 
   return [...keys].flatMap((key) => {
     const bytes = bytesOfKey(key);
     const hash = nameHash(Namespace.key, bytes, store.placement.hashSeed);
-    const { hasRoot, value } = store.serial.read(Namespace.key, hash, viewOf(bytes), 0, bytes.length);
-    return hasRoot === true ? [[key, Buffer.from(value).toString('latin1')] as const] : [];
+    const { hasRoot, value, expiresAtMs } = store.serial.read(Namespace.key, hash, viewOf(bytes), 0, bytes.length);
+    return hasRoot === true ? [[key, Buffer.from(value).toString('latin1'), expiresAtMs] as const] : [];
   });
 }

@@ -10,6 +10,7 @@ import { checkOnce } from '../checks/check-once.js';
 import { checkRegular } from '../checks/check-regular.js';
 import { checkScans } from '../checks/check-scans.js';
 import { checkSerialStates, serialIsConverged } from '../checks/check-serial-states.js';
+import { hasPins } from '../checks/check-spaces.js';
 import { checkConverged, checkLogs, isConverged } from '../checks/check-state.js';
 import { readAll, readSerial } from '../checks/final-read.js';
 import { isRedisKey } from '../checks/redis-history.js';
@@ -26,8 +27,8 @@ const CONVERGE_MS = 30_000;
 const WATCHED_MS = 90_000;
 /** Time for the scrub to verify all records. */
 const ROT_HEALED_MS = 60_000;
-/** Time for pages whose root never came to be freed. */
-const PAGES_FREED_MS = 20_000;
+/** Time for pages whose root never came, or whose reader has gone, to be freed. */
+const PAGES_FREED_MS = 40_000;
 
 /** Checks what the clients of a run have seen, and what its nodes hold, once all faults are healed. */
 export class Judge {
@@ -97,7 +98,7 @@ export class Judge {
     const { cluster } = this.#stage;
     const running = (): string[] => cluster.names.filter((name) => world.isRunning(name));
     const isSettling = (): boolean =>
-      running().some((name) => cluster.node(name).store?.pages.hasPinnedOrUnfreedPages === true);
+      hasPins(cluster) || running().some((name) => cluster.node(name).store?.pages.hasPinnedOrUnfreedPages === true);
     for (let waitedMs = 0; waitedMs < PAGES_FREED_MS && isSettling(); waitedMs += STEP_MS) {
       await world.play(world.nowMs + STEP_MS);
     }

@@ -1,3 +1,6 @@
+import { FollowedSpaces } from '../actors/spaces/followed-spaces.js';
+import { IndexedSpaces } from '../actors/spaces/indexed-spaces.js';
+import { JobSpaces } from '../actors/spaces/job-spaces.js';
 import { simulateAtomicClocks } from '../scenarios/atomic-clocks.js';
 import { simulateBatons } from '../scenarios/batons.js';
 import { simulateBursts } from '../scenarios/bursts.js';
@@ -46,7 +49,7 @@ import { simulateSilences } from '../scenarios/silences.js';
 import { simulateSlowHolders } from '../scenarios/slow-holders.js';
 import { simulateSlowPages } from '../scenarios/slow-pages.js';
 import { simulateSmallestSettings } from '../scenarios/smallest-settings.js';
-import { simulateSpaceRecovery } from '../scenarios/space-recovery.js';
+import { recoveryOf, simulateSpaceRecovery } from '../scenarios/space-recovery.js';
 import { simulateSpreading } from '../scenarios/spreading.js';
 import { simulateStarts } from '../scenarios/starts.js';
 import { simulateStorageSettings } from '../scenarios/storage-settings.js';
@@ -100,6 +103,9 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['full-memory', simulateFullMemory],
   ['recipes', simulateRecipes],
   ['space-recovery', simulateSpaceRecovery],
+  ['changes-recovery', recoveryOf('changes-recovery', FollowedSpaces)],
+  ['tables-recovery', recoveryOf('tables-recovery', IndexedSpaces)],
+  ['jobs-recovery', recoveryOf('jobs-recovery', JobSpaces)],
   ['kept-indexes', simulateKeptIndexes],
   ['rights', simulateRights],
   ['ranges', simulateRanges],

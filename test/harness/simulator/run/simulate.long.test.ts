@@ -54,6 +54,13 @@ for (const [workload, seed] of [
     t.is(faults.inside, 1);
   });
 
+for (const workload of ['changes-recovery', 'tables-recovery', 'jobs-recovery'])
+  for (const [at, incident] of ['outage', 'move', 'limit', 'tenant', 'restore', 'promotion'].entries())
+    test(`spaces keep their guarantees through the incident ${incident}: npm run sim -- --workload ${workload} --seed ${at + 1}`, async (t) => {
+      const { broken, faults } = await simulate({ seed: at + 1, workload });
+      t.deepEqual([broken, faults[incident]], [[], 1]);
+    });
+
 test('a simulated cluster keeps all its guarantees while its nodes encrypt, and change keys across power cuts', async (t) => {
   let cuts = 0;
   // Not every seed cuts the power in the middle of a conversion.

@@ -1,4 +1,5 @@
 import { type Client, MemDbError } from '@memdb/client';
+import { parseUrl } from '@memdb/protocol';
 import { RestorePart } from '../../../../src/backup/contents/restore-part.js';
 import { History, type Target } from '../../../../src/backup/history/history.js';
 import { withLocalBackup } from '../../../../src/backup/history/read-restore-point.js';
@@ -8,17 +9,20 @@ import { Applications, type WithUrls } from '../../../../src/provisioning/applic
 import { intercepted } from '../../support/intercepted-client.js';
 import { MemoryBucket, memoryScratchFile } from '../../support/memory-store.js';
 import { applicationClient, operatorOptions } from '../actors/client/application-access.js';
-import { type Caller, SpaceBooks } from '../actors/client/space-books.js';
+import { Program } from '../actors/client/program.js';
+import { SpaceBooks } from '../actors/client/space-books.js';
 import { promote, restoreIntoNewCluster } from '../actors/disasters.js';
+import type { Caller, SpaceUse, SpaceUseKind } from '../actors/spaces/space-use.js';
 import { BrokenPromises } from '../checks/broken-promise.js';
 import { PageCheck } from '../checks/check-pages.js';
-import { SeenVersions } from '../checks/check-spaces.js';
+import { hasPins } from '../checks/check-spaces.js';
 import type { RunReport, SimulateOptions } from '../run/simulate.js';
 import { resultOrError } from './client-run.js';
 import { RedisRun } from './redis-run.js';
 
 const FOUNDERS = ['n1', 'n2', 'n3'];
 const INCIDENTS = ['outage', 'move', 'limit', 'tenant', 'restore'] as const;
+type Incident = (typeof INCIDENTS)[number];
 const [STEP_MS, SPREAD_MS, TIMEOUT_MS] = [15, 1500, 10_000];
 const APPLICATION = { name: 'shop', memory: 4 * 2 ** 20, databases: 1 };
 const [ARCHIVE, FILLER] = ['shop:archive', 'shop:filler'];
@@ -34,18 +38,33 @@ class Killed extends Error {}
  * whole cluster is, in any order. A promotion comes last.
  */
 export function simulateSpaceRecovery(options: SimulateOptions): Promise<RunReport> {
-  return new Run(options.seed).play(options, 'space-recovery', INCIDENTS.length + 1);
+  return new Run(options.seed, SpaceBooks, INCIDENTS).play(options, 'space-recovery', INCIDENTS.length + 1);
+}
+
+/**
+ * Another use goes through one of those, which the seed chooses in turn. In the place of one tenant, all its spaces go back to a backup
+ * that was taken amid its calls.
+ */
+export function recoveryOf(workload: string, Use: SpaceUseKind): (options: SimulateOptions) => Promise<RunReport> {
+  return (options) => {
+    const at = (options.seed + INCIDENTS.length) % (INCIDENTS.length + 1);
+    return new Run(options.seed, Use, INCIDENTS.slice(at, at + 1)).play(options, workload, 1);
+  };
 }
 
 class Run extends RedisRun {
-  readonly #left: (typeof INCIDENTS)[number][] = [...INCIDENTS];
-  readonly #archiveKeys: number = ARCHIVE_KEYS[this.world.seed % ARCHIVE_KEYS.length];
+  readonly #left: Incident[];
+  readonly #Use: SpaceUseKind;
+  readonly #archiveKeys: number;
   #access!: WithUrls;
-  #books!: SpaceBooks;
+  #use!: SpaceUse;
   #callers!: Caller[];
 
-  constructor(seed: number) {
+  constructor(seed: number, Use: SpaceUseKind, incidents: readonly Incident[]) {
     super(seed, 'space-recovery', () => ({ nodes: 4, initialMembers: FOUNDERS.length, valueBytesMax: 16 * 1024 }));
+    this.#left = [...incidents];
+    this.#Use = Use;
+    this.#archiveKeys = ARCHIVE_KEYS[Use === SpaceBooks ? seed % ARCHIVE_KEYS.length : 0];
   }
 
   get #db(): Client {
@@ -57,12 +76,23 @@ class Run extends RedisRun {
     const options = operatorOptions(cluster, ports, TIMEOUT_MS);
     this.#access = await this.settle(new Applications(options).create(APPLICATION.name, APPLICATION));
     await this.settle(options.client.close());
-    const broken = { add: (text: string, key?: string) => this.fail(`${key}: ${text}`) };
-    this.#books = new SpaceBooks({ cluster, broken, options: { movesClocks: false } }, 'shop:');
-    this.#books.useTwins();
+    const broken = { add: (text: string, key?: string) => this.fail(key === undefined ? text : `${key}: ${text}`) };
+    const newProgram = (name: string): Program => this.#newProgram(name);
+    this.#use = new this.#Use({ cluster, broken, options: { movesClocks: false }, newProgram }, 'shop:');
+    if (this.#use instanceof SpaceBooks) this.#use.useTwins();
     this.#connect();
     for (let at = 0; at < this.#archiveKeys; at++)
       await this.settle(this.#db.space(ARCHIVE).set(`k${at}`, `${at}`.padEnd(VALUE_BYTES)));
+  }
+
+  #newProgram(name: string): Program {
+    const { world, cluster } = this;
+    const { keyId: id, secret } = parseUrl(this.#access.clientUrl);
+    const journal = { note: (_key: unknown, text: () => string) => this.note(text()) };
+    return new Program({ world, cluster, journal, workload: { begun: 0, done: 0, unknown: 0 } }, name, false, {
+      id,
+      secret,
+    });
   }
 
   #connect(): void {
@@ -72,6 +102,7 @@ class Run extends RedisRun {
       note: (_key, text) => this.note(text),
       sleep: (ms) => this.#sleep(ms),
     }));
+    if (this.#Use !== SpaceBooks) this.#callers.push(this.#newProgram(`user-${this.world.nowMs}`));
   }
 
   protected async incident(): Promise<void> {
@@ -79,16 +110,17 @@ class Run extends RedisRun {
     const kind = this.#left.length === 0 ? 'promotion' : this.#left.splice(random.below(this.#left.length), 1)[0];
     const name = random.pick(cluster.members);
     this.begin(kind, name);
-    await this.#runDuring(this.#sleep(300));
+    await this.#runDuring(this.#sleep(this.#Use === SpaceBooks ? 300 : 1500));
     if (kind === 'outage') await this.#runDuring(this.#outage(name));
     else if (kind === 'move') await this.#runDuring(this.#join());
     else if (kind === 'limit') await this.#runDuring(this.#fill());
+    else if (kind === 'tenant' && this.#Use !== SpaceBooks) await this.#goBack();
     else if (kind === 'tenant') await this.#runDuring(this.#restoreTenant());
     else if (kind === 'restore') await this.#restore();
     else await this.#promote(name);
-    const { space_transactions: before } = this.#books.activity;
+    const before = this.#use.commits;
     await this.#runDuring(this.#sleep(600));
-    if (this.#books.activity.space_transactions === before) this.fail('no transaction has been committed since');
+    if (this.#use.commits === before) this.fail('no transaction has been committed since');
     await this.#judge();
   }
 
@@ -121,11 +153,10 @@ class Run extends RedisRun {
     await filler.drop();
   }
 
-  /** The restore is killed at each of its steps in turn. A program finds the space whole or absent, and never an old version. */
-  async #restoreTenant(): Promise<void> {
+  /** Returns the operator's client, and what restores the keys with a prefix through it or a stand-in. */
+  async #backUp() {
     const { cluster, ports } = this;
     const { client, pause } = operatorOptions(cluster, ports, TIMEOUT_MS);
-    const archive = this.#db.space(ARCHIVE);
     const nothing = (): void => {};
     const shared = {
       nowMs: () => ports.clock.wallMs(),
@@ -140,6 +171,32 @@ class Run extends RedisRun {
     await backUp({ ...reading, client, target });
     const history = await History.require(target);
     const manifest = await history.choose(undefined);
+    const restore = (prefix: string, through: Client = client) =>
+      restoreBackup(
+        { manifest, open: (work) => withLocalBackup(history, manifest, reading, work) },
+        { ...reading, client: through, part: new RestorePart({ prefix }), existing: 'merge' },
+      );
+    return { client, restore };
+  }
+
+  /** Followers keep their tokens and copies, and jobs that have finished since the backup run again. */
+  async #goBack(): Promise<void> {
+    const backup = this.#backUp();
+    await this.#runDuring(backup.then(() => this.#sleep(500)));
+    await this.#judge();
+    const { client, restore } = await backup;
+    await this.settle(Promise.all(this.#use.keys.map((name) => this.#db.space(name).drop())));
+    const { shortfalls } = await this.settle(restore('shop:'));
+    if (shortfalls.length > 0) this.fail(`the restore of the spaces says: ${shortfalls}`);
+    await this.settle(client.close());
+    this.#use.onRestored(true);
+    await this.#judge();
+  }
+
+  /** The restore is killed at each of its steps in turn. A program finds the space whole or absent, and never an old version. */
+  async #restoreTenant(): Promise<void> {
+    const archive = this.#db.space(ARCHIVE);
+    const { client, restore } = await this.#backUp();
     await archive.set('k0', 'spoilt');
     const spoilt = await archive.getVersion('k0');
     await archive.drop();
@@ -151,10 +208,9 @@ class Run extends RedisRun {
     for (let stepsMax = this.random.below(3); ; stepsMax += 1 + stepsMax) {
       let steps = 0;
       const killable = intercepted(client, () => (steps++ >= stepsMax ? Promise.reject(new Killed()) : look()));
-      const result = await restoreBackup(
-        { manifest, open: (work) => withLocalBackup(history, manifest, reading, work) },
-        { ...reading, client: killable, part: new RestorePart({ prefix: ARCHIVE }), existing: 'merge' },
-      ).catch((error) => (error instanceof Killed ? undefined : Promise.reject(error)));
+      const result = await restore(ARCHIVE, killable).catch((error) =>
+        error instanceof Killed ? undefined : Promise.reject(error),
+      );
       await look();
       if (result === undefined) continue;
       if (result.shortfalls.length > 0) this.fail(`the restore of a space says: ${result.shortfalls}`);
@@ -165,11 +221,18 @@ class Run extends RedisRun {
     await client.close();
   }
 
-  async #restore(): Promise<void> {
+  /** Afterwards all replicas are in step. */
+  async #rest(): Promise<void> {
+    const resting = this.#use.rest?.();
+    if (resting !== undefined) await this.settle(resting);
     await this.pass(SPREAD_MS);
+  }
+
+  async #restore(): Promise<void> {
+    await this.#rest();
     for (const { db } of this.#callers) await this.settle(db.close());
     await restoreIntoNewCluster(this.cluster, this.ports, FOUNDERS);
-    this.#books.versions = new SeenVersions();
+    this.#use.onRestored(false);
     this.#connect();
     await this.#judge();
   }
@@ -177,7 +240,7 @@ class Run extends RedisRun {
   /** The survivors are in step, so nothing may be lost. */
   async #promote(first: string): Promise<void> {
     const { cluster, random } = this;
-    await this.pass(SPREAD_MS);
+    await this.#rest();
     for (const name of [first, random.pick(cluster.members.filter((one) => one !== first))]) cluster.crash(name);
     const command = this.#sleep(3000).then(() => promote(cluster, this.ports));
     await this.#runDuring(command, 100);
@@ -190,7 +253,7 @@ class Run extends RedisRun {
     const load = async (): Promise<void> => {
       const steps: Promise<void>[] = [];
       for (; !isOver; await this.#sleep(this.random.exponential(stepMs)))
-        steps.push(this.#books.stage(this.random.pick(this.#callers)));
+        steps.push(this.#use.stage(this.random.pick(this.#callers)));
       await Promise.all(steps);
     };
     const ended = work.finally(() => {
@@ -202,7 +265,8 @@ class Run extends RedisRun {
   async #judge(): Promise<void> {
     const { cluster, world } = this;
     await this.pass(SPREAD_MS);
-    await this.settle(this.#books.judge(this.#callers[0]));
+    await this.settle(this.#db.ready());
+    await this.settle(this.#use.judge(this.#callers[0]));
     const last = `${this.#archiveKeys - 1}`;
     const archive = this.#db.space(ARCHIVE);
     const [{ keys }, ...values] = await this.settle(
@@ -211,7 +275,7 @@ class Run extends RedisRun {
     if (`${[keys, ...values.map((value) => value?.trim())]}` !== `${[this.#archiveKeys, 0, last]}`)
       this.fail(`the archive has ${keys} keys, or other values`);
     const stores = () => cluster.members.flatMap((name) => (world.isRunning(name) && cluster.node(name).store) || []);
-    await this.until(() => !stores().some(({ pages }) => pages.hasPinnedOrUnfreedPages), 20_000);
+    await this.until(() => !hasPins(cluster) && !stores().some(({ pages }) => pages.hasPinnedOrUnfreedPages), 40_000);
     const broken = new BrokenPromises(world);
     for (const store of stores()) new PageCheck(broken).checkExact('a node', store, 'at rest');
     for (const text of [...broken.texts, ...cluster.fatalTexts()]) this.fail(text);

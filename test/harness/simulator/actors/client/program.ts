@@ -9,6 +9,12 @@ import { withUntaggedTickets } from './untagged-tickets.js';
 const LENGTHS_MS = [30, 200, 700, 2000];
 const LOSS_MS = 60;
 
+/** What a program needs of a load, or of a scenario. */
+interface ProgramContext extends Pick<WorkloadContext, 'world' | 'cluster'> {
+  readonly journal: Pick<WorkloadContext['journal'], 'note'>;
+  readonly workload: Pick<WorkloadContext['workload'], 'begun' | 'done' | 'unknown'>;
+}
+
 /** A process with a client of the library, on a machine that has faults of its own. */
 export class Program {
   readonly name: string;
@@ -18,13 +24,13 @@ export class Program {
   isDead = false;
   /** Until this time it does not run, or has yet to catch up. */
   pausedUntilMs = -1;
-  readonly #context: WorkloadContext;
+  readonly #context: ProgramContext;
   readonly #ports: SimPorts;
   readonly #random: SimRandom;
   #die: () => void = () => {};
 
   /** With `hasOlderLocks` its locks are those of release 0.5.0. */
-  constructor(context: WorkloadContext, name: string, hasOlderLocks = false, key: Tenancy['key'] = BARE_CLUSTER.key) {
+  constructor(context: ProgramContext, name: string, hasOlderLocks = false, key: Tenancy['key'] = BARE_CLUSTER.key) {
     this.name = name;
     this.#context = context;
     this.#random = context.world.random.fork(name);

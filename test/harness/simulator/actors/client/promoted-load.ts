@@ -10,11 +10,13 @@ import { SIM_PORT } from '../../world/sim-cluster.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import { BareClient, LEVEL } from '../bare-client.js';
 import { libraryClient } from '../connections.js';
+import { SpaceCopy } from '../spaces/space-copy.js';
 import { Shop } from './shop.js';
 
 const REGISTERS = ['x', 'y', 'z'];
 const ATOMIC = 16;
 const SPACE = 'space';
+const FOLLOWED = 'followed';
 const PAUSE_MS = 250;
 const QUOTA = 300n;
 
@@ -48,6 +50,8 @@ export class PromotedLoad {
   /** The same for a space, and the versions that both sides have seen in it. */
   readonly #spaceSteps: number[] = [];
   readonly #versions: SeenVersions = new SeenVersions();
+  /** What each program has of another space. That of the old side has keys which the promotion loses. */
+  readonly #copies: SpaceCopy[] = [];
   /** What the quota had left after each add that it admitted after the promotion. */
   readonly #remainders: bigint[] = [];
   readonly #shop: Shop;
@@ -71,6 +75,8 @@ export class PromotedLoad {
     const ports = this.#cluster.world.createPorts(name, true);
     const db = libraryClient(this.#cluster, ports, { connectTimeoutMs: 600_000 });
     if (!isOfOldSide) this.#followers.push(db);
+    const copy = new SpaceCopy();
+    this.#copies.push(copy);
     const repeat = async (act: (isLate: boolean) => Promise<void>): Promise<void> => {
       while (!this.#isStopped) {
         await act(!isOfOldSide && this.phase === 'promoted').catch(
@@ -88,6 +94,10 @@ export class PromotedLoad {
         const { value, stamp } = await db.space(SPACE).getVersion('writer');
         const flaw = this.#versions.see(SPACE, stamp.counter, value);
         if (flaw !== undefined) this.#fail(`in a space, ${flaw}`);
+      }),
+      repeat(async () => {
+        await db.space(FOLLOWED).set(`k${++this.#values}`, name);
+        await copy.catchUp(db.space(FOLLOWED));
       }),
       repeat(async (isLate) => {
         const order = await this.#shop.serve(db.database(ATOMIC));
@@ -215,6 +225,12 @@ export class PromotedLoad {
     await this.#checkRange(db);
     await this.#checkSteps(db.database(ATOMIC), this.#steps);
     await this.#checkSteps(db.space(SPACE), this.#spaceSteps);
+    for (const copy of this.#copies) {
+      await copy.catchUp(db.space(FOLLOWED));
+      const different = await copy.differenceFrom(db.space(FOLLOWED));
+      if (different !== undefined)
+        this.#fail(`a copy from before the promotion differs from its space in ${different}`);
+    }
     await this.#shop.requireOrders(db.database(ATOMIC), this.#orders);
     const votes = Number(await db.get('votes'));
     if (new Set(this.#votes).size < this.#votes.length || Math.max(...this.#votes) > votes)

@@ -1,12 +1,10 @@
 import { MemDbError, type Space, type Transaction } from '@memdb/client';
 import { capabilitiesOf, keyHash, textBytes, viewOf } from '@memdb/protocol';
-import type { BrokenPromises } from '../../checks/broken-promise.js';
 import { checkSpaces, nodesWithRecordOf, SeenVersions } from '../../checks/check-spaces.js';
 import { checkLinearizable, type Operation } from '../../checks/linearizability.js';
 import { type RegisterInput, type RegisterOutput, registerModel } from '../../checks/register-model.js';
-import type { SimCluster } from '../../world/sim-cluster.js';
 import type { SimRandom } from '../../world/sim-random.js';
-import type { Program } from './program.js';
+import { AT_REST, type Caller, type SpaceContext, type SpaceUse } from '../spaces/space-use.js';
 
 const BOOKS_IN_USE = 4;
 /** A book is left alone after so many calls, since the search for their order grows fast. */
@@ -18,17 +16,8 @@ const NAMES = ['head', ...ACCOUNTS, 'count', ...NOTES];
 /** Keys that never exist. After so many reads, a transaction reads from a snapshot. */
 const BLANKS = Array.from({ length: 17 }, (_, blank) => `blank${blank}`);
 const YEAR_MS = 365 * 86_400_000;
-const AT_REST = { timeoutMs: 20_000 };
 /** The time in which the nodes must have removed what has expired. */
 const VANISHED_MS = 10_000;
-
-export type Caller = Pick<Program, 'db' | 'count' | 'note' | 'sleep'>;
-
-interface Context {
-  readonly cluster: SimCluster;
-  readonly broken: Pick<BrokenPromises, 'add'>;
-  readonly options: { readonly movesClocks: boolean };
-}
 
 /** The values of `NAMES`. */
 type State = readonly (string | undefined)[];
@@ -48,13 +37,11 @@ interface Book {
  * names the whole state that it leaves. So a space is one register, whose history must be linearizable, and each read must show the
  * state of its head.
  */
-export class SpaceBooks {
+export class SpaceBooks implements SpaceUse {
   readonly activity = { space_transactions: 0, spaces_dropped: 0, space_writes_refused: 0, brief_spaces: 0 };
-  /** The stored keys of all its spaces. */
   readonly keys: string[] = [];
-  /** A new cluster has versions of its own. */
-  versions: SeenVersions = new SeenVersions();
-  readonly #context: Context;
+  #versions: SeenVersions = new SeenVersions();
+  readonly #context: SpaceContext;
   readonly #random: SimRandom;
   readonly #prefix: string;
   readonly #books: Book[] = [];
@@ -66,11 +53,19 @@ export class SpaceBooks {
   readonly #guests: string[] = [];
   #moments = 0;
 
-  /** The names of its spaces begin with `prefix`. Its clients must have no `keyPrefix`. */
-  constructor(context: Context, prefix: string) {
+  constructor(context: SpaceContext, prefix: string) {
     this.#context = context;
     this.#random = context.cluster.world.random.fork('space books');
     this.#prefix = prefix;
+  }
+
+  get commits(): number {
+    return this.activity.space_transactions;
+  }
+
+  /** A new cluster has versions of its own. */
+  onRestored(): void {
+    this.#versions = new SeenVersions();
   }
 
   /** Begins with two spaces whose names have one hash. Not for a load, whose checks tell keys apart by their hashes. */
@@ -105,7 +100,6 @@ export class SpaceBooks {
     return book;
   }
 
-  /** One call. */
   async stage(caller: Caller): Promise<void> {
     const random = this.#random;
     const at = random.below(BOOKS_IN_USE);
@@ -222,7 +216,7 @@ export class SpaceBooks {
   #readVersion(caller: Caller, book: Book): Promise<boolean> {
     return this.#record(caller, book, async (space) => {
       const { value, stamp } = await space.getVersion('head');
-      const flaw = this.versions.see(book.name, stamp.counter, value);
+      const flaw = this.#versions.see(book.name, stamp.counter, value);
       if (flaw !== undefined) this.#context.broken.add(flaw, book.name);
       return [value];
     });
@@ -299,7 +293,6 @@ export class SpaceBooks {
     await caller.count(space.delete('cart'));
   }
 
-  /** Call when no call is under way, and a majority serves each key. */
   async judge(caller: Caller): Promise<void> {
     const { cluster, broken, options } = this.#context;
     await Promise.all(this.#books.map((book) => this.#judgeBook(caller, book)));

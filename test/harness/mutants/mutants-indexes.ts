@@ -1,0 +1,77 @@
+import type { Mutant } from './mutants.js';
+
+/** Planted against the invariants of docs/design/indexes.md, in their order. */
+export const INDEX_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'index-keeps-old-entry',
+    why: 'A row whose field changes stays in its index under the old value too.',
+    workload: 'tables-recovery',
+    file: 'dist/src/collections/spaces/space-indexes.js',
+    find: 'if (!after.some((one) => one.key === key))',
+    replace: 'if (after.length === 0)',
+  },
+  {
+    name: 'build-skips-a-row',
+    why: 'A step of a build goes on one row too far.',
+    workload: 'tables-recovery',
+    file: 'dist/src/collections/spaces/space-indexes.js',
+    find: 'this.#placeBuild(index, first + done);',
+    replace: 'this.#placeBuild(index, first + done + 1);',
+  },
+  {
+    name: 'half-an-index-answers',
+    why: 'An index answers before it is complete.',
+    workload: 'tables-recovery',
+    file: 'dist/src/redis/commands/keys/indexes.js',
+    find: "if (index?.next === '') return index;",
+    replace: 'if (index !== undefined) return index;',
+  },
+  {
+    name: 'duplicate-passes-a-build',
+    why: 'A write does not wait for its unique index.',
+    workload: 'tables-recovery',
+    file: 'dist/src/redis/commands/keys/indexes.js',
+    find: '&& definition.isUnique) throw',
+    replace: '&& false) throw',
+  },
+  {
+    name: 'only-first-row-is-unique',
+    why: 'A commit checks only its first new entry for a duplicate.',
+    workload: 'tables-recovery',
+    file: 'dist/src/collections/spaces/space-indexes.js',
+    find: 'for (const { index, key } of unchecked) {',
+    replace: 'for (const { index, key } of unchecked.slice(0, 1)) {',
+  },
+  {
+    name: 'query-guard-ignores-rows',
+    why: "A query's guard misses a change of a field that its index does not have.",
+    workload: 'tables-recovery',
+    file: 'dist/src/collections/spaces/space-part.js',
+    find: 'if (part.hasRows === true)',
+    replace: 'if (false)',
+  },
+  {
+    name: 'build-keeps-deleted-name',
+    why: 'A definition keeps the name of the deleted row at which its build was to go on.',
+    workload: 'tables-recovery',
+    file: 'dist/src/collections/spaces/space-indexes.js',
+    find: 'if (index.next === name)',
+    replace: 'if (false)',
+  },
+  {
+    name: 'index-keeps-space-alive',
+    why: 'A space outlasts its last key if it has an index.',
+    workload: 'tables-recovery',
+    file: 'dist/src/collections/spaces/space.js',
+    find: 'if (this.jobs?.isEmpty === false)',
+    replace: 'if (this.jobs?.isEmpty === false || this.keys.indexes !== undefined)',
+  },
+  {
+    name: 'empty-table-gets-index',
+    why: 'A query of a table without keys builds its index.',
+    workload: 'tables-recovery',
+    file: 'dist/src/redis/commands/keys/indexes.js',
+    find: 'if (first === end) return undefined;',
+    replace: 'if (space.size === 0) return undefined;',
+  },
+];
