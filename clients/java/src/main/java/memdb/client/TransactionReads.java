@@ -73,11 +73,15 @@ final class TransactionReads {
   /** Runs a command that reads a page. One that has failed has no guard, and shows nothing. */
   Replies page(List<byte[]> command) {
     Replies replies = query(List.of(), List.of(command, Words.of("memdb.guard")), true);
+    MemDbException error = replies.error(0);
+    // A pinned state does not get the index that is built now.
+    if (error != null && error.code() == ErrorCode.INDEX_BUILDING) end();
     List<Object> guard = replies.read(0, page -> replies.read(1, Resp::scalars));
     versions.addAll(Words.of(guard));
     return replies;
   }
 
+  /** Any further reads go to the present state, with their guard. */
   void end() {
     wantsPin = false;
     if (pin != null) pin.release();

@@ -212,6 +212,12 @@ class SpaceTest {
       tx.delete(Keys.of("ticket", 0));
       return List.of(tx.count(open), keysOf(tx.query(open.limit(1))));
     }));
+    // The second run has a pinned state, which lacks this index.
+    assertEquals(1199, (long) space.transaction(tx -> {
+      if (tx.get("runs").isEmpty()) Checks.result(Checks.beside(() -> space.cas("runs", null, "1")));
+      tx.get("next");
+      return tx.count(Index.of("ticket", "rank", "status").by());
+    }));
     assertEquals(1, space.count(Index.of("ticket", "rank").unique().by(7)));
     refusal(ErrorCode.DUPLICATE, () -> space.set(Keys.of("ticket", "new"), "{\"rank\":7}"));
   }
