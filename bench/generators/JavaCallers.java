@@ -2,6 +2,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Scanner;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -17,6 +19,7 @@ import memdb.client.Transaction;
  */
 public final class JavaCallers {
   private static final int KEYS = 6000;
+  private static final int FILLERS = 64;
   private static final String[] VALUES = {"a".repeat(100), "b".repeat(100)};
 
   private final MemDb blocking = MemDb.connect(System.getenv("MEMDB_URL"));
@@ -35,7 +38,7 @@ public final class JavaCallers {
   public static void main(String[] words) {
     JavaCallers load = new JavaCallers(words[0], Integer.parseInt(words[1]));
     if (load.call.equals("get")) for (String key : load.keys) load.db.set(key, VALUES[0]).join();
-    if (load.call.startsWith("space-")) Stream.of(load.keys).parallel().map(load.blocking::space).forEach(load::fill);
+    if (load.call.startsWith("space-")) load.fillSpaces();
     for (Scanner input = new Scanner(System.in); input.hasNext(); ) System.out.println(load.run(input.nextLong()));
     System.exit(0);
   }
@@ -75,9 +78,13 @@ public final class JavaCallers {
     }
   }
 
-  private void fill(Space space) {
-    if (call.equals("space-get")) space.set("name", VALUES[0]);
-    else space.transaction(JavaCallers::transfer);
+  private void fillSpaces() {
+    ExecutorService threads = Executors.newFixedThreadPool(FILLERS);
+    Stream.of(keys).map(blocking::space).map(space -> CompletableFuture.runAsync(() -> {
+      if (call.equals("space-get")) space.set("name", VALUES[0]);
+      else space.transaction(JavaCallers::transfer);
+    }, threads)).toList().forEach(CompletableFuture::join);
+    threads.shutdown();
   }
 
   private static Void transfer(Transaction tx) {
