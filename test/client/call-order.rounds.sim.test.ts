@@ -26,3 +26,13 @@ test('a program may change the bytes of a command once the call has returned', (
     await Promise.all(writes);
     t.deepEqual([await db.hash('first').get('first'), await db.space('irst').get('first')], ['first', 'first']);
   }));
+
+test('a set succeeds although the next, which has fewer characters but more bytes, is too large', (t) =>
+  withClient({}, async (db) => {
+    const fits = 'x'.repeat(200_000);
+    t.like(await Promise.allSettled([db.set('key', fits), db.set('key', '中'.repeat(100_000))]), [
+      { status: 'fulfilled' },
+      { reason: { code: 'value-too-large' } },
+    ]);
+    t.true((await db.get('key')) === fits);
+  }));

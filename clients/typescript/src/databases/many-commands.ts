@@ -1,11 +1,12 @@
 import { MemDbError, type RespValue } from '@memdb/protocol';
+import { readStepReply, type StepReply } from '../calls/commands.js';
 import { errorIn, type ReadReply } from '../collections/replies.js';
 import type { Reservation } from '../dispatch/reservation.js';
 import { awaitedBy } from '../order/call-order.js';
 import type { CallContext } from '../request/call-context.js';
 import { abortedBeforeStartError, behindError } from '../request/failures.js';
 import { inTime } from '../request/in-time.js';
-import { ownersOf } from '../request/request.js';
+import { ownersOf, type ReadBody } from '../request/request.js';
 import { failed, type Outcome } from './many-keys.js';
 import { KEEP_SPACE, Moment } from './moments/moment.js';
 import { keysOf, NO_KEYS, type RootKey, type Words } from './root-key.js';
@@ -78,10 +79,11 @@ async function sendInParts<Result>(
     if (holdsKeys && isJoinable(part)) return sendAsOneSet(root, part, context);
     if (isWrite) return (await root.execute(part, context)).replies;
     if (part.length < commands.length && root.isSpace && root.calls.can.markedSpaces) moment ??= new Moment(root);
-    const { replies } = await (moment?.read(part, KEEP_SPACE, context, keysOf(part)) ?? root.query(part, context));
-    const tooLong = part.length > 1 && errorIn(replies.at(-1) ?? null);
-    if (tooLong && tooLong.code === 'batch-too-large') throw tooLong;
-    return replies;
+    if (moment === undefined) return (await root.query(part, context, keysOf(part), undefined, readUncutReply)).replies;
+    const reply = await moment.read(part, KEEP_SPACE, context, keysOf(part));
+    const tooLong = tooLongIn(reply);
+    if (tooLong !== undefined) throw tooLong;
+    return reply.replies;
   };
   for (let most = KEYS_PER_REQUEST; outcomes.length < commands.length;) {
     const part = commands.slice(outcomes.length, outcomes.length + most);
@@ -102,6 +104,17 @@ async function sendInParts<Result>(
   }
   moment?.release();
   return outcomes;
+}
+
+/** Fails the step itself, which so keeps its places for the halves. */
+const readUncutReply: ReadBody<StepReply> = (bytes, view, start, end) => {
+  const reply = readStepReply(bytes, view, start, end);
+  return tooLongIn(reply) ?? reply;
+};
+
+/** A node leaves out each reply that does not fit into the frame, and keeps the shorter ones behind it. */
+function tooLongIn({ replies }: StepReply): MemDbError | undefined {
+  return replies.map(errorIn).find((error) => error?.code === 'batch-too-large');
 }
 
 function isJoinable(commands: readonly Words[]): boolean {

@@ -8,7 +8,7 @@ import type { CallContext } from '../request/call-context.js';
 import { notAppliedError, queueFullError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import type { Owners } from '../request/request.js';
-import { bytesOf } from '../request/text.js';
+import { byteLength, bytesOf } from '../request/text.js';
 import { withCall } from '../request/tracing.js';
 import type { CallTimers } from './call-timers.js';
 import { Reservation } from './reservation.js';
@@ -187,6 +187,7 @@ export class OpenCalls {
   succeed(call: Call, value: unknown): void {
     call.retries.onEnded(call, undefined);
     if (!call.isInternal) this.#context.statistics.succeeded++;
+    if (value instanceof Error) this.#keepPlaces(call);
     this.#end(call, undefined);
     if (call.isInternal) this.tasks.push(() => call.resolve(value as never, call));
     else if (value instanceof Error) reject(call, value as MemDbError);
@@ -195,13 +196,17 @@ export class OpenCalls {
 
   fail(call: Call, given: MemDbError): void {
     const error = call.retries.onEnded(call, given) as MemDbError;
-    const { parent } = call.context;
     if (!call.isInternal) this.#context.statistics[error.outcome === 'unknown' ? 'unknown' : 'notApplied']++;
-    if (parent instanceof Reservation && parent.keepsFailedSteps && !parent.isReleased)
-      this.order.keepPlaces(call, parent);
+    this.#keepPlaces(call);
     this.#end(call, error);
     if (call.isInternal) this.tasks.push(() => call.reject(error, call));
     else reject(call, error);
+  }
+
+  #keepPlaces(failed: Call): void {
+    const { parent } = failed.context;
+    if (parent instanceof Reservation && parent.keepsFailedSteps && !parent.isReleased)
+      this.order.keepPlaces(failed, parent);
   }
 
   #end(call: Call, error: MemDbError | undefined): void {
@@ -221,7 +226,7 @@ export class OpenCalls {
   #endCovered(write: Call, sent: Call, error: MemDbError | undefined): void {
     if (write.state === State.ended) return;
     const isRefusal = error?.outcome === 'not-applied' && (!error.retryable || error.isLasting === true);
-    const differs = write.request.opcode !== sent.request.opcode || write.value.length < sent.value.length;
+    const differs = write.request.opcode !== sent.request.opcode || byteLength(write.value) < byteLength(sent.value);
     if (error === undefined) this.succeed(write, undefined);
     else if (isRefusal && differs && !sent.isPassed && sent.queue !== undefined) {
       this.order.comeBack(sent);
