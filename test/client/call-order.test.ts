@@ -25,7 +25,7 @@ test('of the plain writes that one turn makes to a key, only the last is sent', 
   t.like(db.stats, { succeeded: 120, inProgress: 0 });
 });
 
-test('a write is sent itself if a read, or a write with other options, is behind it', async (t) => {
+test('a write is sent itself if the next one has other options', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const results = await fake.settle(
@@ -52,10 +52,11 @@ test('a write is sent after all if the longer one that stood for it is refused',
       return 'handled';
     };
   }
-  const calls = [db.set('a', '1'), db.set('a', '2'), db.set('a', 'too long'), db.get('a')];
+  const calls = [db.set('a', '1'), db.set('a', '2'), db.get('a'), db.set('a', 'too long'), db.get('a')];
   t.like(await fake.settle(Promise.allSettled(calls)), [
     { status: 'fulfilled' },
     { status: 'fulfilled' },
+    { value: '2' },
     { reason: { code: 'value-too-large' } },
     { value: '2' },
   ]);
@@ -199,12 +200,12 @@ test('a call that comes back waits for a read that has followed it past a strand
   for (const call of [add, stranded, read]) order.enter(call, Domain.key, 1, call.kind);
   order.depart(add, link, true);
   order.strand(stranded);
-  t.is(order.admit(read, link, 0), link);
+  t.is(order.admit(read, link), link);
   order.depart(read, link, true);
   order.comeBack(add);
   order.end(stranded, true);
-  t.is(order.admit(add, link, 0), undefined);
+  t.is(order.admit(add, link), undefined);
   t.is(judgeAnswer(read, undefined), 'stale');
   order.comeBack(read);
-  t.is(order.admit(add, link, 0), link);
+  t.is(order.admit(add, link), link);
 });

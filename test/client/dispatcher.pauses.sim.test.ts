@@ -92,7 +92,7 @@ test('an add that has stopped waiting does not pass the deletion of its counter'
     { silentAfterMs: 5000 },
   ));
 
-test('calls that a write has stopped waiting for outlast a pause of their node', (t) =>
+test('sets and gets that alternate outlast a pause of their distant node', (t) =>
   withTwoClients(async (db, _, cluster, node) => {
     const { world } = cluster;
     for (const name of cluster.names) world.network.link('client', name).detour(15);

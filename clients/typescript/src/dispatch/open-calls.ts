@@ -5,7 +5,8 @@ import { CallOrder } from '../order/call-order.js';
 import { Domain, Kind, type OrderedCall } from '../order/place.js';
 import { type Call, State } from '../request/call.js';
 import type { CallContext } from '../request/call-context.js';
-import { notAppliedError, queueFullError } from '../request/failures.js';
+import { notAppliedError, queueFullError, timeoutError } from '../request/failures.js';
+import { isReadOfValue, resultForValue, SET } from '../request/key-requests.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import type { Owners } from '../request/request.js';
 import { byteLength, bytesOf } from '../request/text.js';
@@ -165,21 +166,27 @@ export class OpenCalls {
   }
 
   /**
-   * Lets the next plain write to its key be sent in the stead of this one, which then takes effect just before that. So a burst on one
-   * key takes one request. Returns false if there is none, or if that one could fail for reasons of its own.
+   * Lets the next plain write to its key be sent in the stead of this one, which then takes effect just before that. The reads between
+   * them find this one's value. So a burst on one key takes one request. Returns false if there is no such write, or if that one could
+   * fail for reasons of its own.
    */
   cover(write: Call): boolean {
-    const next = write.later?.kind === Kind.plain ? (write.later.call as Call) : undefined;
+    let behind = write.later;
+    while (behind?.kind === Kind.read && findsValueOf(behind.call as Call, write)) behind = behind.later;
+    const next = behind?.kind === Kind.plain ? (behind.call as Call) : undefined;
     if (next === undefined || write.isInDoubt || write.isStranded || next.deadlineAt < write.deadlineAt) return false;
-    const { level, signal } = next.context;
-    if (level !== write.context.level || (signal !== undefined && signal !== write.context.signal)) return false;
-    if (write.key !== next.key && Buffer.compare(bytesOf(write.key), bytesOf(next.key)) !== 0) return false;
+    const { signal } = next.context;
+    if (!isAlike(write, next) || (signal !== undefined && signal !== write.context.signal)) return false;
     const covered = write.covered ?? [];
-    covered.push(write);
-    next.covered = next.covered === undefined ? covered : covered.concat(next.covered);
     write.covered = undefined;
-    this.moveTo(write, State.covered);
-    this.order.end(write, false);
+    for (let call = write; call !== next;) {
+      const following = call.later?.call as Call;
+      covered.push(call);
+      this.moveTo(call, State.covered);
+      this.order.end(call, false);
+      call = following;
+    }
+    next.covered = next.covered === undefined ? covered : covered.concat(next.covered);
     return true;
   }
 
@@ -213,7 +220,10 @@ export class OpenCalls {
     if (call.state === State.ended) throw new Error('invariant: a call ends twice');
     this.leaveAttempt(call, false);
     this.moveTo(call, State.ended);
-    if (call.covered !== undefined) for (const write of call.covered) this.#endCovered(write, call, error);
+    if (call.covered !== undefined) {
+      if (error === undefined) this.#succeedCovered(call.covered);
+      else for (const one of call.covered) this.#failCovered(one, call, error);
+    }
     this.order.end(call, call.hasEffect && error?.outcome !== 'not-applied');
     this.timers.remove(call);
     call.stopListening?.();
@@ -222,17 +232,34 @@ export class OpenCalls {
     this.#checkIdle();
   }
 
-  /** A write may succeed where a longer one was refused, and a deletion where a `set` was. It then takes its place again. */
-  #endCovered(write: Call, sent: Call, error: MemDbError | undefined): void {
-    if (write.state === State.ended) return;
-    const isRefusal = error?.outcome === 'not-applied' && (!error.retryable || error.isLasting === true);
-    const differs = write.request.opcode !== sent.request.opcode || byteLength(write.value) < byteLength(sent.value);
-    if (error === undefined) this.succeed(write, undefined);
-    else if (isRefusal && differs && !sent.isPassed && sent.queue !== undefined) {
+  #succeedCovered(covered: readonly Call[]): void {
+    // The last write so far, unless that has timed out or was aborted, and so has had no effect.
+    let applied: Call | undefined;
+    for (const call of covered) {
+      if (call.hasEffect) applied = call.state === State.ended ? undefined : call;
+      if (call.state === State.ended) continue;
+      if (applied === undefined) this.fail(call, timeoutError(call));
+      else if (call.hasEffect) this.succeed(call, undefined);
+      else this.succeed(call, resultForValue(call.request, applied.request === SET ? applied.value : undefined));
+    }
+  }
+
+  /**
+   * If `sent` has had no effect, a read takes its place again. So does a write that may succeed: one where a longer one was refused,
+   * and a deletion where a `set` was.
+   */
+  #failCovered(call: Call, sent: Call, error: MemDbError): void {
+    if (call.state === State.ended) return;
+    const isRefusal = !error.retryable || error.isLasting === true;
+    const differs = call.request.opcode !== sent.request.opcode || byteLength(call.value) < byteLength(sent.value);
+    const isPassed = sent.isPassed || sent.queue === undefined || sent.later?.call.isInDoubt === true;
+    if (error.outcome === 'unknown') this.fail(call, notAppliedError(error));
+    else if (isPassed || (call.hasEffect && !(isRefusal && differs))) this.fail(call, error);
+    else {
       this.order.comeBack(sent);
-      this.order.enterBefore(write, sent);
-      this.sendAgain(write);
-    } else this.fail(write, error.outcome === 'unknown' ? notAppliedError(error) : error);
+      this.order.enterBefore(call, sent);
+      this.sendAgain(call);
+    }
   }
 
   /** Has `callback` run once no call and no reservation is left. */
@@ -246,6 +273,21 @@ export class OpenCalls {
     this.tasks.push(this.#whenIdle);
     this.#whenIdle = undefined;
   }
+}
+
+/** Whether two calls have the same key, and not only the same hash, and the same consistency. */
+function isAlike({ key, context }: Call, other: Call): boolean {
+  const isSameKey = key === other.key || Buffer.compare(bytesOf(key), bytesOf(other.key)) === 0;
+  return isSameKey && context.level === other.context.level;
+}
+
+/** Whether a read can be answered with the value of the write before it. That write must not give up long before the read would. */
+function findsValueOf(read: Call, write: Call): boolean {
+  const { signal, timeoutMs, expiresAtMs } = write.context;
+  // Only a node can tell whether a time has passed.
+  if (!isReadOfValue(read.request) || read.link !== undefined || expiresAtMs !== 0 || !isAlike(read, write))
+    return false;
+  return read.context.timeoutMs <= timeoutMs && (signal === undefined || signal === read.context.signal);
 }
 
 function reject(call: Call, error: MemDbError): void {

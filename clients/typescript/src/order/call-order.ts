@@ -2,10 +2,6 @@ import { Domain, Kind, type OrderedCall, Place, Queue, type ReadVersion } from '
 
 export const BUCKETS = 16384;
 const BUCKET_SHIFT: number = 32 - Math.log2(BUCKETS);
-/** A write that has used this share of its time follows a read, since waiting costs a round trip for each. */
-export const HURRIED_SHARE = 0.25;
-/** Likewise for several reads in a row, which may have to be sent again even if nothing fails. */
-const VERY_HURRIED_SHARE = 0.5;
 
 export function bucketOf(hash: number): number {
   return hash >>> BUCKET_SHIFT;
@@ -69,14 +65,10 @@ export class CallOrder {
         insert(parent, place.queue, Kind.alone, place.number, place.later);
   }
 
-  /**
-   * The connection on which a call may leave now, or undefined if it must wait. `chosen` is the one that it would take alone, and
-   * `usedShare` the share of its time limit that has passed.
-   */
+  /** The connection on which a call may leave now, or undefined if it must wait. `chosen` is the one that it would take alone. */
   admit<Link extends { readonly isReady: boolean; readonly isAvoided: boolean }>(
     call: OrderedCall,
     chosen: Link,
-    usedShare: number,
   ): Link | undefined {
     let link: Link | undefined;
     let full: Place | undefined;
@@ -89,7 +81,7 @@ export class CallOrder {
       if (ahead === undefined) continue;
       // Nothing new follows a retry.
       if (ahead.link === undefined || (ahead.isInDoubt && !call.isInDoubt)) return undefined;
-      if (!mayFollow(place, ahead, usedShare) || (link !== undefined && link !== ahead.link)) return undefined;
+      if (!mayFollow(place) || (link !== undefined && link !== ahead.link)) return undefined;
       link = ahead.link as Link;
     }
     if (full !== undefined) {
@@ -121,7 +113,6 @@ export class CallOrder {
       call.followsRead ||= ahead?.kind === Kind.read;
       if (kind === Kind.read) queue.reads++;
       else if (kind === Kind.add) passDeletions(place, queue);
-      else queue.isPinned ||= queue.reads !== 0;
       if (call.isLoose && place.number >= (queue.loose?.number ?? 0))
         queue.loose = { number: place.number, sequence: call.sequence };
       this.#wakeFrom(later);
@@ -214,7 +205,7 @@ export class CallOrder {
     if (isMember(place)) return;
     if (place.kind === Kind.read) queue.reads--;
     if (--queue.onTheirWay === 0) queue.isDisturbed = queue.isPinned = false;
-    else queue.isPinned &&= queue.reads !== 0 || queue.barriers?.[0] !== undefined;
+    else queue.isPinned &&= queue.barriers?.[0] !== undefined;
   }
 
   /** Wakes one call for the room that has become free. All room is offered if no further answer would offer some. */
@@ -323,15 +314,14 @@ function writeAheadOf({ earlier }: Place): Place | undefined {
 
 /**
  * Whether a retry of the calls on the way could not pass this one, or be misled by it. A plain write follows nothing: after a lost
- * connection, its retry could not tell the write before it from a rival's.
+ * connection, its retry could not tell the write before it from a rival's. No write with an id follows a read, which could then not be
+ * sent again.
  */
-function mayFollow(place: Place, ahead: OrderedCall, usedShare: number): boolean {
+function mayFollow(place: Place): boolean {
   const { kind } = place;
   if (kind === Kind.read || kind === Kind.add) return true;
   if (kind === Kind.plain || kind === Kind.alone) return false;
-  const leastShare = ahead.kind === Kind.read && ahead.followsRead ? VERY_HURRIED_SHARE : HURRIED_SHARE;
-  if ((place.queue as Queue).reads !== 0 && usedShare < leastShare) return false;
-  return (writeAheadOf(place)?.kind ?? kind) === kind;
+  return (place.queue as Queue).reads === 0 && (writeAheadOf(place)?.kind ?? kind) === kind;
 }
 
 /** A plain add has no id that could keep a retried deletion from erasing it. */
@@ -350,10 +340,8 @@ function markPassed({ kind, earlier: first }: Place): void {
   }
 }
 
-export function hasLaterWrite({ later }: Place): boolean {
-  let place = later;
-  while (place?.kind === Kind.read) place = place.later;
-  return place !== undefined;
+export function isBeforeWrite({ later }: Place): boolean {
+  return later !== undefined && later.kind !== Kind.read;
 }
 
 /** Whether a call has nothing to wait for. Hot path. */

@@ -64,7 +64,7 @@ export class Queue {
   stalled: Place | undefined = undefined;
   /** Whether a call has come back while others are on their way. None leaves until they have all ended or come back. */
   isDisturbed = false;
-  /** Whether a call on its way is followed by one that its retry must not pass. Then none of them should leave its node. */
+  /** Whether a deletion on its way is followed by a plain add, which its retry must not pass. Then none of them should leave its node. */
   isPinned = false;
   /** Its places of `Kind.alone`, in their order. */
   barriers: Place[] | undefined = undefined;

@@ -20,7 +20,7 @@ export const State = {
   held: 5,
   /** It makes no further attempt, and waits for the answers to those that it has left. */
   awaitingAnswers: 6,
-  /** A later plain write to its key is sent in its stead. */
+  /** A later plain write to its key is sent in its stead; see `OpenCalls.cover`. */
   covered: 7,
   ended: 8,
 } as const;
@@ -95,7 +95,7 @@ export class Call extends OrderedCall {
   /** The attempt that holds its place on a connection. */
   attempt: Attempt | undefined = undefined;
   held: { readonly value: unknown; readonly version: ReadVersion | undefined } | undefined = undefined;
-  /** The earlier plain writes to its key that it is sent in the stead of. */
+  /** The earlier calls on its key that it is sent in the stead of, in their order. The first is a write. */
   covered: Call[] | undefined = undefined;
   /** The number of attempts that it has gone on from, and of those that do not move the next one on in the preference list. */
   failures = 0;

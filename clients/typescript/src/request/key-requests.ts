@@ -15,7 +15,7 @@ import {
 import type { Value } from '../options.js';
 import { type QuorumGetResult, readQuorumResult, readVersion, type Version } from './quorum-result.js';
 import { type AttemptId, type Owners, ownersOf, type ReadBody, type Request } from './request.js';
-import { byteLength, readText } from './text.js';
+import { byteLength, bytesOf, readText } from './text.js';
 
 // The plain reads and writes of one key. All calls share these objects, and have their own key and value. Hot path.
 
@@ -56,6 +56,18 @@ export const CONTAINS: Request<boolean> = keyRequest(Opcode.contains, (_, view, 
   checkStampReply(view, frame, end, true);
   return (flags & Flag.absent) === 0;
 });
+
+/** Whether the result of a read follows from the key's value alone, and not from its stamp. */
+export function isReadOfValue(request: Request): boolean {
+  return request === GET_TEXT || request === GET_BYTES || request === CONTAINS;
+}
+
+/** The result of such a read of a key that has this value. */
+export function resultForValue(read: Request, value: Value | undefined): unknown {
+  if (read === CONTAINS) return value !== undefined;
+  const bytes = value === undefined ? undefined : bytesOf(value);
+  return bytes && (read === GET_TEXT ? readText : ownCopy)(bytes, 0, bytes.length);
+}
 
 /** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
 export const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;

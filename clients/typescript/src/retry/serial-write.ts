@@ -1,5 +1,5 @@
 import type { AnsweredRange, MemDbError, OperationId, Terms } from '@memdb/protocol';
-import { hasKeyPlace, looseSequenceBehind, predecessorOf } from '../order/call-order.js';
+import { hasKeyPlace, isBeforeWrite, looseSequenceBehind, predecessorOf } from '../order/call-order.js';
 import { Kind, type Place } from '../order/place.js';
 import type { Attempt, Call, Event, Retries, Step } from '../request/call.js';
 import { clusterResetError } from '../request/failures.js';
@@ -74,7 +74,7 @@ export class SerialWrite implements Retries, AttemptId {
     this.#sentAtMs = attempt.sentAtMs;
     this.isRepeated = attempt.isRepeated = call.isInDoubt;
     this.answered = this.#answeredIds?.range;
-    terms.passesReads = call.request.innerKeys !== undefined && !hasKeyPlace(call, (_, { isPinned }) => isPinned);
+    terms.passesReads = call.request.innerKeys !== undefined;
     // A bound tells the node that the policy `lru` may evict the value.
     if (this.#isPlain) terms.bound = Number.MAX_SAFE_INTEGER;
     if (call.kind !== Kind.serial) return this;
@@ -134,10 +134,6 @@ export class SerialWrite implements Retries, AttemptId {
       ? errorWithOperationId(error, call.isInDoubt && !this.#isSettled, this.id, call.request)
       : error;
   }
-}
-
-function isBeforeWrite({ later }: Place): boolean {
-  return later !== undefined && later.kind !== Kind.read;
 }
 
 function isBeforeDoubt({ later }: Place): boolean {
