@@ -51,9 +51,9 @@ final class BatchOperation extends Operation<List<BatchRequests.Answer>> {
     for (Batch.Item item : items) {
       Place place = placeOf(item, routes.hashOf(item.key, false));
       int bytes = ITEM_FIXED_BYTES + item.key.length + (item.value == null ? 0 : item.value.length);
-      boolean isUsual = !place.isInDoubt && !place.isSealed && !place.isPassed;
+      boolean isUsual = !place.isInDoubt && !place.isPassed;
       Link chosen = isUsual && bytes <= ITEMS_BYTES_MAX ? routes.pick(place.line.hash, skip()) : null;
-      Link to = chosen == null ? null : operations.order.admit(place, chosen, false);
+      Link to = chosen == null ? null : operations.order.admit(place, chosen);
       if (to == null) {
         // The frames so far may have an earlier call on this key.
         if (!place.isFirst() && place.earlier.link != null) groups.forEach(this::send);

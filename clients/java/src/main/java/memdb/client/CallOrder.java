@@ -81,21 +81,14 @@ final class CallOrder {
     }
   }
 
-  /**
-   * The connection on which a call may leave now, or null if it must wait. Alone it would take {@code chosen}. One that
-   * {@code isHurried} follows calls of any kind, at the price that those are not repeated.
-   */
-  Link admit(Place call, Link chosen, boolean isHurried) {
+  /** The connection on which a call may leave now, or null if it must wait. Alone it would take {@code chosen}. */
+  Link admit(Place call, Link chosen) {
     if (call.line.isDisturbed) return null;
     Place ahead = call.earlier;
     if (ahead == null) return chosen;
     Link link = ahead.link;
     // Nothing new follows a repeat.
-    if (link == null || (ahead.isInDoubt && !call.isInDoubt)) return null;
-    if (!call.mayFollow(ahead)) {
-      if (!isHurried || link != chosen || (call.kind == Place.Kind.WRITE && ahead.kind == call.kind)) return null;
-      for (Place place = ahead; place != null && !place.isSealed; place = place.earlier) place.isSealed = true;
-    }
+    if (link == null || (ahead.isInDoubt && !call.isInDoubt) || !call.mayFollow(ahead)) return null;
     // A write that followed would keep a busy key at the former node for ever.
     return link == chosen || (call.kind == Place.Kind.READ && link.isReady() && !link.isAvoided()) ? link : null;
   }

@@ -122,7 +122,7 @@ final class Dispatcher {
   }
 
   private boolean hasOtherNode(Operation<?> operation) {
-    if (operation.isBound() || operation.isPinned()) return false;
+    if (operation.isBound()) return false;
     Request.Target target = operation.request.target();
     Link other = target == null || target.name() != null ? routes.pick(operation.hash, 0) : routes.find(target, 1);
     return other != null && !other.isAvoided();
@@ -216,7 +216,7 @@ final class Dispatcher {
     if (!isQueued && !operation.isRepeatable() && operation.caller == null) {
       operation.places().forEach(operations.order::strand);
     }
-    if (!Retry.mayMove(operation) || operation.isPinned()) return;
+    if (!Retry.mayMove(operation)) return;
     // The node that it has left was alive, so this read is slow, and would be abandoned at each node in turn.
     if (!goesByOthers && !isStuck && operation.leftLink != null && !operation.leftLink.isSilent) return;
     Link other = routes.any();

@@ -19,9 +19,6 @@ abstract class Operation<T> {
   private static final double SILENCE_MS = 500;
   private static final double SILENCE_PARTS = 4;
 
-  /** After this share of its time, a write stops waiting for calls of another kind. Each may cost a round trip. */
-  private static final double HURRIED_SHARE = 0.25;
-
   static final int ANY_ERA = -1;
 
   final Engine engine;
@@ -137,14 +134,6 @@ abstract class Operation<T> {
   /** Whether a node that it has left was alive. It then gets more time, or it would leave each node in turn. */
   final boolean isMerelySlow() {
     return leftLink != null && !leftLink.isSilent && engine.loop.nowMs() - sentAtMs < timeoutMs / 2.0;
-  }
-
-  final boolean isPinned() {
-    return places().stream().anyMatch(Place::isPinned);
-  }
-
-  final boolean isHurried() {
-    return deadlineMs - engine.loop.nowMs() <= (1 - HURRIED_SHARE) * timeoutMs;
   }
 
   /** The index in the preference list of the replica to try next. */

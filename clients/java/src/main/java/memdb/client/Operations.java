@@ -47,7 +47,7 @@ final class Operations {
       park(operation);
       return;
     }
-    Link link = place == null ? chosen : order.admit(place, chosen, operation.isHurried());
+    Link link = place == null ? chosen : order.admit(place, chosen);
     if (link != null) {
       if (place != null) order.depart(place, link, operation.caller == null ? 0 : operation.caller.sequence);
       sendOrQueue(operation, link);
@@ -128,7 +128,7 @@ final class Operations {
   private boolean uncover(List<SingleOperation<?>> covered, Place sent, MemDbException error) {
     boolean isRefusal = error.outcome() == Outcome.NOT_APPLIED && (!error.isRetryable() || error.isAtLastingLimit());
     covered.removeIf(write -> write.isRetired);
-    if (covered.isEmpty() || sent.line == null || sent.isSealed) return false;
+    if (covered.isEmpty() || sent.line == null) return false;
     if (!isRefusal && error.code() != ErrorCode.ABORTED) return false;
     SingleOperation<?> last = covered.remove(covered.size() - 1);
     order.comeBack(sent);

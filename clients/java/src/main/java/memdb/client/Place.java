@@ -38,8 +38,6 @@ final class Place {
   boolean hasFollowed;
   /** Of a read whose answer waits for the reads before it: what judges that answer again. */
   Runnable heldAnswer;
-  /** Whether a write that could not wait has followed it, so that it must never be sent again. */
-  boolean isSealed;
   /** Of a serial write that has left: the sequence of its id. */
   long sequence;
   /** Whether a later write may have taken effect. */
@@ -81,15 +79,10 @@ final class Place {
    */
   Turn judge(ReadVersion version) {
     if (line == null) return Turn.COUNTS;
-    if (!isSealed && !isFirst()) return Turn.WAIT;
-    if (!isSealed && hasFollowed && line.lastRead != null && version.mayBeOlderThan(line.lastRead)) return Turn.STALE;
+    if (!isFirst()) return Turn.WAIT;
+    if (hasFollowed && line.lastRead != null && version.mayBeOlderThan(line.lastRead)) return Turn.STALE;
     line.lastRead = version;
     return Turn.COUNTS;
-  }
-
-  /** Whether it must wait for its node, however slow that is, since it or a call before it cannot be sent again. */
-  boolean isPinned() {
-    return line != null && line.first.isSealed;
   }
 
   boolean isFirst() {
@@ -103,7 +96,7 @@ final class Place {
 
   /** Whether the answer to a read has come before the end of an earlier write, which may yet be repeated. */
   boolean isEarly() {
-    return kind == Kind.READ && !isSealed && earlier != null && (line.first.kind != Kind.READ || line.first.isSealed);
+    return kind == Kind.READ && earlier != null && line.first.kind != Kind.READ;
   }
 
   /** The sequence of the serial write that this one must not pass; 0 if there is none. */
@@ -113,7 +106,7 @@ final class Place {
 
   /** Whether this is a serial write behind an unfinished one, which may yet be repeated. */
   boolean isBehindWrite() {
-    return kind == Kind.SERIAL && !isSealed && earlier != null && earlier.kind == Kind.SERIAL && !earlier.isSealed;
+    return kind == Kind.SERIAL && earlier != null && earlier.kind == Kind.SERIAL;
   }
 
   /** Whether a read or an add need not wait, since all calls before it are stranded. */

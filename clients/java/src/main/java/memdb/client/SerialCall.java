@@ -193,7 +193,7 @@ final class SerialCall<T> extends Call<T> {
       if (copy.operation.state != Operation.State.SENT || copy.operation.attempts != copy.refusals) isDue = false;
       copy.refusals = copy.operation.state == Operation.State.BACKING_OFF ? -1 : copy.operation.attempts;
     }
-    if (isDue && (place == null || (!place.isPinned() && (place.kind != Place.Kind.SERIAL || place.isFirst())))) {
+    if (isDue && (place == null || place.kind != Place.Kind.SERIAL || place.isFirst())) {
       markRepeated();
       sendCopy();
     } else {

@@ -41,11 +41,6 @@ final class SingleOperation<T> extends Operation<T> {
     if (kind == Request.Kind.SERIAL && !target.isCounter()) operations.sharedReads.noteSerialWrite(hash);
     boolean isOrdered = !isUrgent && request.opcode() != Wire.SPACE_QUERY && request.opcode() != Wire.SPACE_EXECUTE;
     if (role == Role.MAIN && isOrdered && !makesNoMoreAttempts()) enter(target);
-    Place inLine = caller == null ? place : caller.place;
-    if (inLine != null && inLine.isSealed) {
-      operations.fail(this, Failures.followed(lastError));
-      return;
-    }
     // The key of a serial write that is in doubt tells whether a later one has passed it.
     if (place != null && place.isPassed && lastError != null && place.kind == Place.Kind.SERIAL && !place.isInDoubt) {
       operations.fail(this, lastError);

@@ -401,7 +401,7 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
-  void aWriteThatHasWaitedLongFollowsAReadAndTheCallsBeforeItAreNotRepeated() {
+  void aWriteThatHasWaitedLongLeavesTheCallsBeforeItFreeToBeRepeated() {
     connect(builder -> builder.timeout(Duration.ofSeconds(1)).silentAfter(Duration.ofSeconds(1)));
     async.get("k", Consistency.ONE, Option.timeout(Duration.ofSeconds(5)));
     CompletableFuture<Void> first = async.set("k", "1");
@@ -410,16 +410,16 @@ class RepeatTest extends WithFakeNodes {
     FakeNode.Asked slow = asked(1);
     pass(260);
     slow.value("old");
-    FakeNode.Asked refused = asked(1);
-    FakeNode.Asked behind = asked(1);
-    FakeNode.Asked hurried = asked(1);
-    refused.refuse(ErrorCode.STORAGE_FULL, Outcome.NOT_APPLIED);
-    behind.value("old");
-    hurried.confirm();
+    FakeNode.Asked lost = asked(1);
+    asked(1);
+    assertEquals(1, db.statistics().queued());
+    lost.drop();
+    asked(2).confirm();
+    result(first);
+    asked(2).value("1");
+    assertEquals(Optional.of("1"), result(read));
+    asked(2).confirm();
     result(last);
-    assertEquals(Optional.of("old"), result(read));
-    passUntil("the first write ends", first::isDone);
-    failure(ErrorCode.STORAGE_FULL, Outcome.NOT_APPLIED, first);
     assertNothingMoreIsSent();
   }
 
