@@ -2,6 +2,7 @@ import { statfsSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, totalmem } from 'node:os';
 import { hasTaskset } from './children.js';
 import { etcdVersion } from './peers/etcd.js';
+import { postgresVersion } from './peers/postgres.js';
 import { valkeyVersion } from './peers/valkey.js';
 
 /** `f_type` of a file system that is memory (statfs(2)): syncing there costs nothing. */
@@ -36,6 +37,7 @@ export function describeMachine(directory: string): Machine {
     versions: {
       node: process.versions.node,
       valkey: valkeyVersion() ?? 'not installed',
+      postgres: postgresVersion() ?? 'not installed',
       etcd: etcdVersion() ?? 'not installed',
     },
     warnings,

@@ -9,11 +9,13 @@ import { atomic } from './rows/atomic.js';
 import { backups } from './rows/backup.js';
 import { calls } from './rows/calls.js';
 import { cas } from './rows/cas.js';
+import { changes } from './rows/changes.js';
 import { client } from './rows/client.js';
 import { coordination } from './rows/coordination.js';
 import { counts } from './rows/counts.js';
 import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
+import { jobs } from './rows/jobs.js';
 import { machines } from './rows/machines.js';
 import { redis, speed } from './rows/one-node.js';
 import { overload } from './rows/overload.js';
@@ -23,6 +25,7 @@ import { ranges } from './rows/ranges.js';
 import { scale } from './rows/scale.js';
 import { sizing } from './rows/sizing.js';
 import { spaces } from './rows/spaces.js';
+import { tables } from './rows/tables.js';
 import { workloads } from './rows/workloads.js';
 import { zones } from './rows/zones.js';
 
@@ -30,6 +33,9 @@ export const PARTS: Readonly<Record<string, Part>> = {
   calls,
   ranges,
   spaces,
+  tables,
+  jobs,
+  changes,
   workloads,
   scale,
   overload,
@@ -68,7 +74,7 @@ ${NAMES.map(usageOf).join('\n')}
   --seconds S      length of a round (1)
   --warm S         load before the rounds (workloads 40; cas 30; queues and atomic 20; calls 15; coordination and spaces 10; ranges 5; one node 3; scale until each process has had its calls), and the outage of machines (30)
   --minutes N      length of the steady load of queues, and of each load of alarms (10)
-  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing, and scale and spaces at rest (1000000)
+  --keys N         keys of the large load of atomic and of counts (10000000), of backup (5000000), and of import, promotion, ranges, sizing, changes, a large table, and scale, spaces and jobs at rest (1000000)
   --memory MIB     memory of a machine in sizing and machines (4096)
   --other DIR      also beside another MemDB, built or installed: ${WITH_OTHER.join(', ')}
   --json FILE      the results, for programs

@@ -8,6 +8,7 @@ import { Redis } from 'ioredis';
 import { startCpuMeter } from '../usage.js';
 import type { Job, QueueSetup, RunResult } from './jobs.js';
 import { serveJobs } from './serve-jobs.js';
+import { waitForDisks } from './wait-for-disks.js';
 
 const QUEUE = 'bench';
 const DATA = { to: 'ada@example.com', template: 'welcome', attempt: 1 };
@@ -23,24 +24,6 @@ let gate = Promise.resolve();
 
 function countError(error: Error): void {
   if (errors++ === 0) console.error(error);
-}
-
-/** `WAITAOF` blocks its connection, so the scripts of one turn of the event loop share one. */
-function waitForDisks(redis: Redis): void {
-  const send = redis.sendCommand.bind(redis);
-  let synced: Promise<unknown> | undefined;
-  const askLater = async (): Promise<unknown> => {
-    await new Promise(setImmediate);
-    synced = undefined;
-    // A replica answers the first question before its sync, and unasked it reports only once a second.
-    return await Promise.all([redis.wait(1, 0), redis.call('WAITAOF', 1, 1, 0)]);
-  };
-  redis.sendCommand = (command, stream) => {
-    const reply = send(command, stream);
-    if (!command.name.startsWith('eval')) return reply;
-    synced ??= askLater();
-    return Promise.all([reply, synced]).then(() => reply);
-  };
 }
 
 function connect(ports: readonly number[], connections: number): void {

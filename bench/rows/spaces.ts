@@ -1,18 +1,19 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, connect } from '@memdb/client';
+import type { Client } from '@memdb/client';
 import { WebSocket } from 'ws';
 import { freePorts } from '../children.js';
-import { type Context, type Part, partOfLoads, profileFolder } from '../context.js';
+import { type Context, type Part, partOfLoads } from '../context.js';
 import { type Caller, inTurns, roundsOf } from '../generators/callers.js';
 import { CLIENT_CALLS } from '../generators/client-calls.js';
 import { openLibrary } from '../generators/client-libraries.js';
 import { transferOf } from '../generators/coordination-libraries.js';
 import { startScaleLoad } from '../generators/generator-handle.js';
 import { keyText } from '../generators/key-space.js';
+import { withCluster } from '../peers/cluster-client.js';
 import { type Fleet, startMemdbFleet } from '../peers/fleet.js';
-import { type MemdbOptions, type MemdbPeer, memdbMetric, memdbTotal, withMemdb } from '../peers/memdb.js';
+import { type MemdbPeer, memdbMetric, memdbTotal } from '../peers/memdb.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
 import { startCpuMeter } from '../usage.js';
 import { inAlternation } from './rounds.js';
@@ -27,7 +28,6 @@ const CORES = '0.1';
 /** A limited node stands still for 90 ms at a time, so it needs longer rounds, and many callers. */
 const [LIMITED_SECONDS_MIN, LIMITED_DEPTH] = [2, 16];
 const KEYS_OF_GENERATOR = 100_000_000;
-const PATIENT = { timeoutMs: 60_000, connectTimeoutMs: 60_000 };
 
 /** The names and values have 102 bytes together. */
 const TENANT: readonly [string, string][] = Object.entries({
@@ -55,24 +55,6 @@ export const spaces: Part = {
   takesOther: false,
 };
 
-function withCluster<Result>(
-  context: Context,
-  row: string,
-  use: (db: Client, memdb: MemdbPeer) => Promise<Result>,
-  more: Partial<MemdbOptions> = {},
-): Promise<Result> {
-  const options = {
-    durability: 'sync',
-    nodes: 3,
-    profileDirectory: profileFolder(context, `spaces-${row}`),
-    ...more,
-  } as const;
-  return withMemdb(context.children, options, async (memdb) => {
-    const db = await connect(memdb.url, PATIENT);
-    return use(db, memdb).finally(() => db.close());
-  });
-}
-
 function tenantsOf({ options }: Context): number {
   return Math.min(TENANTS, options.keys ?? TENANTS);
 }
@@ -87,7 +69,7 @@ function warmed(context: Context): Context {
 
 function measureSize(context: Context): Promise<void> {
   assert.equal(TENANT.flat().join('').length, 102);
-  return withCluster(context, 'size', async (db, memdb) => {
+  return withCluster(context, 'spaces-size', async (db, memdb) => {
     const count = tenantsOf(context);
     const live = () => memdbTotal(memdb, 'record_bytes{use="live"}');
     const before = await live();
@@ -96,7 +78,7 @@ function measureSize(context: Context): Promise<void> {
     while ((await memdbTotal(memdb, 'serial_keys')) < count * memdb.pids.length) await sleep(100);
     const bytes = ((await live()) - before) / memdb.pids.length / count;
     context.rows.push(
-      rowOfFigures('a tenant with five keys, at one replica', 'bytes/key', 'its target', bytes, 280, atMost(1)),
+      rowOfFigures('a tenant with five keys, at one replica', 'bytes/key', 'its target', bytes, 255, atMost(1)),
     );
   });
 }
@@ -121,8 +103,8 @@ async function measureTransactions(context: Context): Promise<void> {
   const redis = await openLibrary('ioredis', `redis://127.0.0.1:${valkey.ports[0]}`);
   const keysOf = (name: string) => TENANT.map(([key, value]) => [`${name}:${key}`, value] as const);
   await inTurns(count, (tenant) => Promise.all(keysOf(nameOf(tenant)).map(([key, value]) => redis.set(key, value))));
-  const [memdb, atomic, peer] = await withCluster(context, 'transactions', (db, { pids }) =>
-    withCluster(context, 'atomic', async (other, { pids: otherPids }) => {
+  const [memdb, atomic, peer] = await withCluster(context, 'spaces-transactions', (db, { pids }) =>
+    withCluster(context, 'spaces-atomic', async (other, { pids: otherPids }) => {
       await createTenants(db, count);
       await inTurns(count, (tenant) => other.atomic().setMany(keysOf(nameOf(tenant))));
       const sides = [
@@ -160,11 +142,11 @@ async function measureIdle(context: Context): Promise<void> {
   }));
   return withCluster(
     context,
-    'idle',
+    'spaces-idle',
     (db, ofSpaces) =>
       withCluster(
         context,
-        'idle-values',
+        'spaces-idle-values',
         async (other, ofValues) => {
           const value = JSON.stringify(Object.fromEntries(TENANT));
           await inTurns(count, (tenant) => other.set(nameOf(tenant), value));
@@ -243,10 +225,10 @@ function measurePages(context: Context): Promise<void> {
     await inTurns(count, call);
     return { pids, call: () => call(Math.floor(Math.random() * count)) };
   };
-  return withCluster(context, 'pages-3', (...three) =>
+  return withCluster(context, 'spaces-pages-3', (...three) =>
     withCluster(
       context,
-      'pages-12',
+      'spaces-pages-12',
       async (...twelve) => {
         const sides = [await pagesOf(...twelve), await pagesOf(...three)];
         const [memdb, peer] = await roundsOf(warmed(context), sides, 1);
