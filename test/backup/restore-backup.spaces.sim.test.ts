@@ -265,6 +265,22 @@ staged('the spaces of an application are restored with it, or alone', {}, async 
   t.deepEqual(await all(db.keys()), ['shop:t1']);
 });
 
+staged('a merge needs room only for the keys that a space lacks', {}, async (t, stage) => {
+  const { db, cluster, ports } = stage;
+  await new Applications(operatorOptions(cluster, ports, 10_000)).create('shop', { memory: '4MiB', databases: 1 });
+  const spaces = Object.entries({ large: 170, a: 40, b: 40, c: 40, d: 40, e: 40 });
+  const keysOf = (count: number) => Array.from({ length: count }, (_, at) => `k${at}`);
+  for (const [name, count] of spaces)
+    for (const key of keysOf(count)) await db.space(`shop:${name}`).set(key, 'v'.repeat(10_000));
+  await stage.beginBackup();
+  for (const [name, count] of spaces) await db.space(`shop:${name}`).deleteMany(keysOf(count / 2));
+  await stage.pause(3000);
+  const client = stage.adminClient();
+  await client.ready();
+  const restored = await stage.beginRestore({ app: 'shop', client, existing: 'merge', mergesSpaces: true });
+  t.like(restored, { written: 185, shortfalls: [] });
+});
+
 test.serial('spaces outlast a promotion, and are salvaged from a node that it has given up', async (t) => {
   const stage = new BackupStage(1, { awaits: true, nodes: 3 });
   const { db, cluster, ports, world } = stage;

@@ -17,7 +17,7 @@ const KEYS_IN_FLIGHT = 16;
 export interface PresenceOptions extends ReadOptions, Pick<WriteOptions, 'keepsExisting' | 'stagingPrefix'> {
   /** The longest name that the nodes take. */
   readonly keyBytesMax: number;
-  /** A space keeps what it has, so none of that counts as replaced. */
+  /** A space keeps what it has. With `keepsExisting` that is taken for a part of the demand, and otherwise for other keys. */
   readonly mergesSpaces?: boolean;
 }
 
@@ -39,10 +39,10 @@ export async function readPresentData(store: StoreDemand, options: PresenceOptio
   await inParallel([...store.large.values()], KEYS_IN_FLIGHT, async (large) => {
     const staging = stagingAddressOf(large, stagingPrefix);
     const [stored, left] = [
-      large.isSpace && options.mergesSpaces ? 0 : await storedBytes(large, options),
+      isMerged(large, options) && !keepsExisting ? 0 : await storedBytes(large, options),
       large.isUnbegun ? await storedBytes(staging, options) : 0,
     ];
-    const present = keepsExisting && stored > 0 ? large.liveBytes : Math.min(stored, large.liveBytes);
+    const present = staysWhole(large, options) && stored > 0 ? large.liveBytes : Math.min(stored, large.liveBytes);
     sampledBytes -= large.liveBytes;
     bytes += present + left;
     if (present > 0 && !keepsExisting) doubled.push({ ...large, liveBytes: present });
@@ -78,7 +78,9 @@ async function storedBytes(address: KeyAddress, options: PresenceOptions): Promi
 async function presentShare(samples: readonly EntrySize[], options: PresenceOptions): Promise<number> {
   const shares = new Map<KeyAddress, number>();
   const readable = [
-    ...new Set(samples.filter((sample) => isReadable(sample, options) && !(sample.isSpace && options.mergesSpaces))),
+    ...new Set(
+      samples.filter((sample) => isReadable(sample, options) && (options.keepsExisting || !isMerged(sample, options))),
+    ),
   ];
   const [counters, keys] = [true, false].map((is) => readable.filter(({ kind }) => (kind === 'counter') === is));
   await inParallel(counters, COUNTERS_IN_FLIGHT, async (sample) => {
@@ -89,9 +91,9 @@ async function presentShare(samples: readonly EntrySize[], options: PresenceOpti
   });
   let at = 0;
   for await (const [sample, stored] of openKeys(options, keys)) {
-    const { liveBytes } = keys[at++];
+    const size = keys[at++];
     if (stored === undefined || stored instanceof Error) continue;
-    shares.set(sample, options.keepsExisting ? 1 : Math.min(1, (await liveBytesOf(stored)) / liveBytes));
+    shares.set(sample, staysWhole(size, options) ? 1 : Math.min(1, (await liveBytesOf(stored)) / size.liveBytes));
   }
   return samples.reduce((sum, sample) => sum + (shares.get(sample) ?? 0), 0) / Math.max(1, samples.length);
 }
@@ -103,6 +105,15 @@ async function liveBytesOf(stored: NonNullable<ReadKey>): Promise<number> {
   let bytes = 0;
   for await (const part of stored.parts) bytes += sizeOf(part).liveBytes;
   return bytes;
+}
+
+function isMerged({ isSpace }: Pick<EntrySize, 'isSpace'>, { mergesSpaces }: PresenceOptions): boolean {
+  return isSpace === true && mergesSpaces === true;
+}
+
+/** Whether a key that exists gets nothing. */
+function staysWhole(key: Pick<EntrySize, 'isSpace'>, options: PresenceOptions): boolean {
+  return options.keepsExisting && !isMerged(key, options);
 }
 
 function isReadable({ key }: KeyAddress, { keyBytesMax }: PresenceOptions): boolean {
