@@ -83,6 +83,8 @@ export class ExtraCounts {
   indexes = 0;
   /** Those of the `jobs` that are held once they are stored. It is not known of a job that was counted by its id. */
   held = 0;
+  /** Those that a merge has stored as failed instead. */
+  setAside = 0;
 
   static of(extras: Iterable<Extra>): ExtraCounts {
     const counts = new ExtraCounts();
@@ -99,11 +101,18 @@ export class ExtraCounts {
     return counts;
   }
 
-  add({ jobs = 0, receipts = 0, indexes = 0, held = 0 }: Contents & { readonly held?: number }): this {
+  add({
+    jobs = 0,
+    receipts = 0,
+    indexes = 0,
+    held = 0,
+    setAside = 0,
+  }: Contents & { readonly held?: number; readonly setAside?: number }): this {
     this.jobs += jobs;
     this.receipts += receipts;
     this.indexes += indexes;
     this.held += held;
+    this.setAside += setAside;
     return this;
   }
 
@@ -123,12 +132,19 @@ export class ExtraCounts {
 }
 
 /** What a restore or an import says after it has stored jobs. */
-export function heldJobsNote({ held }: ExtraCounts, source: string, application: string | undefined): string[] {
-  const [are, they] = held === 1 ? ['is', 'it'] : ['are', 'they'];
-  const resume = `memdb jobs resume${application === undefined ? '' : ` --app ${application}`}`;
-  return held === 0
-    ? []
-    : [
-        `memdb: ${countWithNoun(held, 'job')} ${are} held until \`${resume}\`, since ${they} may have run after the ${source}`,
-      ];
+export function heldJobsNote(
+  { held, setAside }: ExtraCounts,
+  source: string,
+  application: string | undefined,
+): string[] {
+  const command = (verb: string): string =>
+    `\`memdb jobs ${verb}${application === undefined ? '' : ` --app ${application}`}\``;
+  const jobsAre = (count: number): string => `memdb: ${countWithNoun(count, 'job')} ${count === 1 ? 'is' : 'are'}`;
+  const they = (count: number): string => (count === 1 ? 'it' : 'they');
+  return [
+    held > 0 &&
+      `${jobsAre(held)} held until ${command('resume')}, since ${they(held)} may have run after the ${source}`,
+    setAside > 0 &&
+      `${jobsAre(setAside)} stored as failed, since ${they(setAside)} had probably finished and would write twice: see ${command('failed')}`,
+  ].filter((note) => note !== false);
 }

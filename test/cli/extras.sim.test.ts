@@ -126,10 +126,10 @@ forBoth(
       await space.failNext('no');
       await space.run('memdb.prune', 'user:');
       t.regex(await tool.write('--if-absent'), /^1 .*lacks 1 job and 1 index of the (file|backup)/s);
-      t.regex(await tool.write('--merge-spaces'), /^0 .*1 job and 1 index (re)?stored/s);
+      t.regex(await tool.write('--merge-spaces'), /^0 (?=.*1 job and 1 index (re)?stored).*1 job is stored as failed/s);
       t.notRegex(await tool.write('--merge-spaces'), /jobs? (re)?stored|held/);
-      t.deepEqual(await space.counts(), { waiting: size - 3, running: 1, failed: 1, held: 1 });
-      t.like(await space.jobs('held'), [{ id: finished.id }]);
+      t.deepEqual(await space.counts(), { waiting: size - 3, running: 1, failed: 2 });
+      t.regex(`${(await space.jobs('failed')).find(({ id }) => id === finished.id)?.error}`, /had probably finished/);
       t.is(await space.run('memdb.count', STATUS, '', ''), 1);
 
       await space.run('memdb.drop');
@@ -138,7 +138,7 @@ forBoth(
         await tool.write('--merge-spaces'),
         /^1 .*"user:1" is not stored: .*unique index on "email", and its row "user:2"/s,
       );
-      t.deepEqual([await space.counts(), await space.run('memdb.receipt', RECEIPT, 2e12)], [{ held: size }, 'yes']);
+      t.deepEqual([await space.counts(), await space.run('memdb.receipt', RECEIPT, 2e12)], [{ failed: size }, 'yes']);
       await space.run('memdb.drop');
     }
   },

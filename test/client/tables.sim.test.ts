@@ -272,6 +272,7 @@ staged('the compiler and the client refuse a misspelt index, field or value', {}
     // @ts-expect-error
     () => db.space('acme').table('ticket'),
     () => rows.by('byStatus', 'open', new Date(Number.NaN)),
+    () => rows.by('byStatus', 'open', Temporal.Duration.from({ hours: 1 }) as never),
     () => table('t', undefined, { wide: ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'] }),
     () => table('t', undefined, { long: ['a'.repeat(512)] }),
   ])

@@ -8,6 +8,7 @@ import { withIndexName } from '../../request/index-errors.js';
 import type { KeyPart } from '../../request/part-text.js';
 import { idOfKey } from '../../request/row-ids.js';
 import { bytesOf, textOf } from '../../request/text.js';
+import { tagOf } from '../../request/time.js';
 import { failCall } from '../../request/tracing.js';
 import type { Lookup } from '../moments/space-ranges.js';
 import type { RangeOptions } from '../ranges/range-options.js';
@@ -164,6 +165,8 @@ function rowReader<Output>(
 
 /** Throws MemDbError for what no index has. */
 function jsonOf(value: unknown, subject: string): string {
+  if (tagOf(value) === '[object Temporal.Duration]')
+    throw badArgument(`${subject} in a query cannot be a duration. Add it to an instant, and pass that.`);
   const plain = typeof value === 'object' && value !== null && 'toJSON' in value ? (value as Date).toJSON() : value;
   if (typeof plain === 'bigint') return `${plain}`;
   if (value === null || typeof plain === 'string' || typeof plain === 'boolean' || Number.isFinite(plain))
