@@ -12,6 +12,7 @@ import type { Disk } from '../../src/ports/disk.js';
 import { NO_LIBRARIES } from '../../src/redis/commands/functions/libraries.js';
 import { StoredLibraries } from '../../src/redis/commands/functions/stored-libraries.js';
 import { ClientDatabase } from '../../src/remote-redis/client-database.js';
+import { commandIn } from '../client/support/client-stage.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
@@ -225,7 +226,7 @@ test('an atomic database refuses its clients until a restore has written all its
   t.deepEqual(await to.contents(16), {});
   let requests = 0;
   const relayCommands: Client['relayCommands'] = async (...given) => {
-    if (++requests === 3) await to.db.delete(databaseKeyPrefix(16));
+    if (++requests === 3) await commandIn(to.db, 16, 'flushdb');
     return to.db.relayCommands(...given);
   };
   const flushed = to.restore(from.disk, { client: withRelay(to.db, relayCommands), existing: 'overwrite' });

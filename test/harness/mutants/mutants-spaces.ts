@@ -110,7 +110,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'status-shows-neighbours',
     why: "A node's status shows an application the databases of all others.",
-    test: 'test/applications/isolation.sim.long.test.ts',
+    test: 'test/applications/application-limits.isolation.sim.long.test.ts',
     file: 'dist/src/node/restricted-status.js',
     find: 'databases: databases.filter(isAllowed),',
     replace: 'databases,',
@@ -118,7 +118,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'slow-range-names-stale-key',
     why: 'A slow range is reported under the bytes that the last request has left in the buffer.',
-    test: 'test/applications/isolation.sim.long.test.ts',
+    test: 'test/applications/application-limits.isolation.sim.long.test.ts',
     file: 'dist/src/inspection/inspection.js',
     find: 'this.#follow(request, weight, prefixOf(), undefined);',
     replace: 'this.#follow(request, weight, storedKeyOf(request, undefined), undefined);',
@@ -126,7 +126,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-ignores-steps',
     why: 'A backup keeps its snapshots although jobs have taken steps between them.',
-    test: 'test/backup/transfers.sim.test.ts',
+    test: 'test/backup/back-up.transfers.sim.test.ts',
     file: 'dist/src/backup/cluster-snapshot.js',
     find: 'return one !== undefined && one === other;',
     replace: 'return true;',
@@ -134,7 +134,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-holds-no-step',
     why: 'A node counts the steps of jobs while snapshots open, but lets them pass.',
-    test: 'test/backup/transfers.sim.test.ts',
+    test: 'test/backup/back-up.transfers.sim.test.ts',
     file: 'dist/src/server/backup-requests.js',
     find: 'this.#onceSteps()?.hold();',
     replace: '',
@@ -142,7 +142,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-holds-only-receipts',
     why: 'A job may end between the snapshots of its target and of its source.',
-    test: 'test/backup/transfers.sim.test.ts',
+    test: 'test/backup/back-up.transfers.sim.test.ts',
     file: 'dist/src/serial/collections/once-steps.js',
     find: '[JobCommand.keep, JobCommand.finish, JobCommand.done]',
     replace: '[JobCommand.keep]',
@@ -150,7 +150,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-drops-receipts',
     why: 'A restored space lacks the receipts of its payments.',
-    test: 'test/backup/transfers.sim.test.ts',
+    test: 'test/backup/back-up.transfers.sim.test.ts',
     file: 'dist/src/migrate/root-extras.js',
     find: 'if (!isOutdated(receipt, nowMs))',
     replace: 'if (false)',
@@ -158,7 +158,7 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     name: 'merge-stores-job-twice',
     why: 'A merge loads the jobs that the space has.',
-    test: 'test/cli/extras.sim.test.ts',
+    test: 'test/cli/import.extras.sim.test.ts',
     file: 'dist/src/migrate/target/stored-extras.js',
     find: 'if (jobs + receipts > 0)',
     replace: 'if (false)',

@@ -1,14 +1,15 @@
-import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { isDeepStrictEqual } from 'node:util';
 import { connect, MemDbError } from '@memdb/client';
 import test from 'ava';
 import { inTurns } from '../../../bench/generators/callers.js';
+import { SimRandom } from '../../harness/simulator/world/sim-random.js';
 import { repository, startServer } from '../e2e/memdb-process.js';
 import { clusterWithApplication } from './application-cluster.js';
 import { deadlineMs, hold, within } from './events.js';
 
+const random = new SimRandom(1);
 const [TENANTS, ACCOUNTS, TOTAL] = [1000, 30, 1000];
 /** Only the operator changes these. */
 const ERASED = ['tenant:0', 'tenant:1', 'tenant:2'];
@@ -36,16 +37,16 @@ test('SQLite equals the cluster and never has half a transaction, while nodes an
   const move = (space: string): Promise<void> =>
     db.space(space).transaction(async (tx) => {
       const accounts = await Array.fromAsync(tx.range());
-      const { key, value } = accounts[randomInt(accounts.length)];
-      const kept = randomInt(4) === 0 ? 0 : Math.floor(Number(value) / 2);
+      const { key, value } = accounts[random.below(accounts.length)];
+      const kept = random.below(4) === 0 ? 0 : Math.floor(Number(value) / 2);
       if (kept === 0) tx.delete(key);
       else tx.set(key, `${kept}`);
-      tx.add(`account ${randomInt(ACCOUNTS)}`, Number(value) - kept);
+      tx.add(`account ${random.below(ACCOUNTS)}`, Number(value) - kept);
     });
   let [moves, looks, isOver] = [0, 0, false];
   const write = async (): Promise<void> => {
     for (; !isOver; moves++)
-      await move(`tenant:${randomInt(ERASED.length, TENANTS)}`).catch((error) => {
+      await move(`tenant:${ERASED.length + random.below(TENANTS - ERASED.length)}`).catch((error) => {
         if (!(error instanceof MemDbError && error.outcome === 'unknown')) throw error;
       });
   };

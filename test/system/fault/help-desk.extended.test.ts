@@ -1,4 +1,3 @@
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,16 +5,17 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { connect, keyOf } from '@memdb/client';
 import test from 'ava';
+import { SimRandom } from '../../harness/simulator/world/sim-random.js';
 import { freePorts } from '../e2e/free-ports.js';
 import { repository, startServer } from '../e2e/memdb-process.js';
 import { clusterWithApplication } from './application-cluster.js';
 import { deadlineMs, hold, within } from './events.js';
 
+const random = new SimRandom(1);
 /** The faults begin again until so much time has passed. */
 const RUN_MS = 60_000 * Number(process.env.DESK_MINUTES ?? 0);
 const TENANTS = Array.from({ length: 8 }, (_, at) => `t${at}`);
 const ADDRESSES = ['help@example.com', 'sales@example.com'];
-const pick = <Item>(items: readonly Item[]): Item => items[randomInt(items.length)];
 
 test('the books of the help desk are exact and its webhooks arrive, while nodes, web servers and workers are killed and frozen', async (t) => {
   t.timeout(RUN_MS + 20 * deadlineMs);
@@ -27,7 +27,7 @@ test('the books of the help desk are exact and its webhooks arrive, while nodes,
   const overdue = new Set<string>();
   const receiver = createServer(async (request, response) => {
     const event = await json(request).catch(() => undefined);
-    if (event === undefined || randomInt(50) === 0) return void response.writeHead(503).end();
+    if (event === undefined || random.below(50) === 0) return void response.writeHead(503).end();
     const { kind, tenant, id, ticket } = event as Record<string, string> & { ticket: { revision: number } };
     const revisions = hooks.getOrInsert(`${tenant}/${id}`, []);
     if (kind === 'overdue') overdue.add(`${tenant}/${id}/${ticket.revision}`);
@@ -53,7 +53,7 @@ test('the books of the help desk are exact and its webhooks arrive, while nodes,
   };
   const programs = [processOf('web', firstPort), processOf('web', firstPort + 1), processOf('work'), processOf('work')];
   await Promise.all(programs.map(({ program }) => program.printed(/^ready/)));
-  const urlOf = (path: string): string => `http://127.0.0.1:${firstPort + randomInt(2)}/${path}`;
+  const urlOf = (path: string): string => `http://127.0.0.1:${firstPort + random.below(2)}/${path}`;
 
   let [answers, repeats, isOver] = [0, 0, false];
   /** Sends a request until it gets an answer. */
@@ -75,21 +75,21 @@ test('the books of the help desk are exact and its webhooks arrive, while nodes,
   const owners = new Map<string, string>();
   const use = async (tenant: string): Promise<void> => {
     for (let step = 0; !isOver; step++, await hold(100)) {
-      const [id, status] = [randomInt(15), pick(['open', 'closed'])];
+      const [id, status] = [random.below(15), random.pick(['open', 'closed'])];
       const { body: ticket } = await ask('PUT', `${tenant}/tickets/${id}`, { title: `step ${step}`, status });
       if (ticket.revision !== (tickets.get(`${tenant}/${id}`)?.revision ?? 0) + 1)
         wrong.push(`${tenant}/${id}: ${ticket.revision}`);
       tickets.set(`${tenant}/${id}`, ticket);
-      const [to, amount] = [pick([...TENANTS, 'nobody']), 1 + randomInt(20)];
+      const [to, amount] = [random.pick([...TENANTS, 'nobody']), 1 + random.below(20)];
       if ((await ask('PUT', `${tenant}/transfers/${step}`, { to, amount })).status === 200 && to !== 'nobody') {
         credits.set(tenant, Number(credits.get(tenant)) - amount);
         credits.set(to, Number(credits.get(to)) + amount);
       }
-      const address = pick(ADDRESSES);
+      const address = random.pick(ADDRESSES);
       if (owners.get(address) === tenant) {
         owners.delete(address);
         await ask('DELETE', `${tenant}/addresses/${address}`);
-      } else if (randomInt(8) === 0 && (await ask('PUT', `${tenant}/addresses/${address}`)).status === 200) {
+      } else if (random.below(8) === 0 && (await ask('PUT', `${tenant}/addresses/${address}`)).status === 200) {
         if (owners.has(address)) wrong.push(`${tenant} has got ${address} of ${owners.get(address)}`);
         owners.set(address, tenant);
       }
@@ -134,7 +134,7 @@ test('the books of the help desk are exact and its webhooks arrive, while nodes,
       for (const victim of [...cluster.nodes, ...programs]) {
         await moreAnswers();
         victim.program.signal('SIGSTOP');
-        await hold(pick([300, 3000]));
+        await hold(random.pick([300, 3000]));
         victim.program.signal('SIGCONT');
         await moreAnswers();
         await victim.program.kill();

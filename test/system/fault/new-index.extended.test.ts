@@ -1,16 +1,17 @@
-import { randomInt } from 'node:crypto';
 import { connect, keyOf, MemDbError, table } from '@memdb/client';
 import test from 'ava';
 import { z } from 'zod';
+import { SimRandom } from '../../harness/simulator/world/sim-random.js';
 import { clusterWithApplication, loginHeaders, startManager } from './application-cluster.js';
 import { deadlineMs, within } from './events.js';
 
+const random = new SimRandom(1);
 const ROWS = Number(process.env.ROWS ?? 200_000);
 const [STATUSES, OWNERS] = [['open', 'closed'], 20];
 const Ticket = z.object({ status: z.string(), owner: z.int(), rank: z.int() });
 const before = table('ticket', Ticket, { byStatus: ['status'] });
 const after = table('ticket', Ticket, { byStatus: ['status'], byOwner: ['owner', 'rank'] });
-const anyTicket = () => ({ status: STATUSES[randomInt(2)], owner: randomInt(OWNERS), rank: randomInt(1000) });
+const anyTicket = () => ({ status: STATUSES[random.below(2)], owner: random.below(OWNERS), rank: random.below(1000) });
 
 test('each query equals a scan after an index was added beside an old program, a new one and HTTP, while a node was killed', async (t) => {
   t.timeout(20 * deadlineMs);
@@ -46,7 +47,7 @@ test('each query equals a scan after an index was added beside an old program, a
   const load = Promise.all(
     writers.map(async (write, at) => {
       for (; !isOver; writes[at]++)
-        await write(randomInt(ROWS + 1000)).catch((error) => {
+        await write(random.below(ROWS + 1000)).catch((error) => {
           if (!(error instanceof MemDbError && error.outcome === 'unknown')) throw error;
         });
     }),
