@@ -23,7 +23,7 @@ class Transfer {
   }
 
   readonly steps = [
-    () => this.source.run(...commit(add(-1), this.source.enqueuing('pay'))),
+    () => this.source.run(...commit(add(-1), this.source.enqueuing('"pay"'))),
     async () => {
       [this.#job] = await this.source.take();
     },
