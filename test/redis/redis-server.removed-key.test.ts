@@ -49,7 +49,7 @@ test('FLUSHDB and FLUSHALL are logged with the authentication key of their sende
 
 test('the manager logs a flush over HTTP with the authentication key that the token belongs to', async (t) => {
   const admin = { status: async () => ({ applications: { all: [] } }) };
-  const app = managerApp({ admin, keysPage: async () => ({ keys: [], next: undefined }) });
+  const app = managerApp({ admin, contains: async () => false, keysPage: async () => ({ keys: [], next: undefined }) });
   const lines: unknown[] = [];
   app.context.options.telemetry.log = (level, event, fields) => void (event === 'flush' && lines.push([level, fields]));
   const { token } = (await (await app.call('POST', '/login', { clientKey: app.clientKey })).json()) as {
