@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { text as textOf } from 'node:stream/consumers';
-import { type Client, connect } from '@memdb/client';
+import { type Client, connect, queue, table } from '@memdb/client';
 import { formatUrl, parseUrl } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
 import { Command } from 'commander';
@@ -463,6 +463,38 @@ seeded('the spaces of an application are read, written, copied and dropped', asy
   await run('space drop acme --app shop --yes');
   for (const command of ['list', 'size acme', 'expire acme --never', 'drop acme --yes'])
     await run(`space ${command} --app shop --database 1`, 2);
+});
+
+seeded("an application's jobs, indexes and changes are shown under its own names", async (t) => {
+  const [acme, mails] = [db.space('acme'), queue('mails', undefined, { attempts: 1 })];
+  const tickets = acme.table(table({ prefix: 'ticket:' }, undefined, { byRank: ['rank'] }));
+  for (const rank of [1, 2, 3, 4]) await tickets.set(`${rank}`, { rank });
+  t.regex(await text('space indexes acme --app shop'), /ticket:/);
+  const query = 'space query acme --app shop --prefix ticket: --by rank';
+  t.is(await text(`${query} --count`), '4\n');
+  const { cursor } = await json(`${query} --start 2 --end 4 --reverse --limit 1`);
+  t.is(await text(`${query} --start 2 --end 4 --reverse --cursor ${cursor}`), 'ticket:2 {"rank":2}\n');
+
+  const changes = '--app shop --space acme --changes';
+  const token = /^whole (.*)$/m.exec((await watched(changes, 'whole')).text)?.[1];
+  await tickets.delete('2');
+  t.regex(
+    (await watched(`${changes} --from ${token}`, 'whole')).text,
+    /^clear after "ticket:1" before "ticket:3"\n(put .*\n)*whole /,
+  );
+
+  await acme.enqueue(mails, 'hello');
+  const failure = Promise.withResolvers();
+  const worker = db.work(mails, () => Promise.reject(new Error('no route')), { onError: failure.resolve });
+  await failure.promise;
+  await worker.stop();
+  const at = '--app shop --queue mails --space acme';
+  t.regex(await text(`jobs failed ${at} --limit 1`), /"mails" +"acme" .*no route/);
+  t.is(await text(`jobs retry ${at} --all --dry-run`), '1 failed job; nothing was retried\n');
+  t.is(await text(`jobs delete ${at} --held`), '0 held jobs; nothing was deleted\n');
+  t.is(await text(`jobs delete ${at} --failed --yes`), 'deleted 1 failed job\n');
+  await run('jobs queues --app shop --database 1', 2);
+  await acme.drop();
 });
 
 seeded('these tests have used each option of each command that takes --app', async (t) => {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
-import type { Client, Keyspace, Transaction } from '@memdb/client';
+import { type Client, type Keyspace, queue, type Transaction } from '@memdb/client';
 import test from 'ava';
 import { all, failureOf, withClient } from './support/client-stage.js';
 
@@ -41,6 +41,9 @@ const ARGUMENTS: Record<string, unknown[]> = {
     { expiry: { at: new Date(2e9) } },
   ],
   nothing: [undefined],
+  queue: [queue('mails'), ...MISSING, 'mails'],
+  data: [{}, ...MISSING],
+  jobKey: [7, ...MISSING, '', 1.5],
 };
 /** Of each option a right value, and then the slips. */
 const OPTIONS: Record<string, unknown[]> = {
@@ -179,7 +182,7 @@ test('each call refuses every slip, and changes nothing', (t) =>
 
 /** These take no options, or serve gateways and tools. */
 const OTHER_METHODS =
-  /^(constructor|asBytes|json|hash|setOf|sortedSet|list|database|atomic|space|listNames|createWatchSource|ready|close|on|off|useKey|resign|relay.*|openSnapshot|replicaState|executeUnlessEmpty|scanMembers)$/;
+  /^(constructor|asBytes|json|hash|setOf|sortedSet|list|database|atomic|space|table|jobs|listNames|createRanges|createWatchSource|ready|close|on|off|useKey|resign|relay.*|openSnapshot|replicaState|executeUnlessEmpty|scanMembers)$/;
 
 test('the table has every call of the client and its handles', (t) =>
   withClient({ nodes: 1, replicationFactor: 1 }, async (db) => {

@@ -80,7 +80,7 @@ for (const store of [16, SPACE]) {
       t.regex(await failureOf(bank.transaction('work' as never)), /takes a function/);
     }));
 
-  test(`in ${titleOf(store)}, a transaction pauses longer after each conflict, and ends with its time or its signal`, (t) =>
+  test(`in ${titleOf(store)}, a transaction pauses longer after its first conflicts and then shorter, and ends with its time or its signal`, (t) =>
     withClient({}, async (db, cluster) => {
       const { world } = cluster;
       const bank = storeOf(db, store);
@@ -92,7 +92,8 @@ for (const store of [16, SPACE]) {
       };
       t.regex(await failureOf(bank.transaction(doomed, { timeoutMs: 600 })), /^timeout not-applied.*600 ms.*\d+ times/);
       t.true(world.nowMs - startsMs[0] < 620);
-      t.true(startsMs[7] - startsMs[6] > 64 && startsMs[2] - startsMs[1] < 32, `${startsMs}`);
+      const gapMs = (after: number): number => startsMs[after + 1] - startsMs[after];
+      t.true(gapMs(0) < 32 && gapMs(3) > 128 && gapMs(6) < 32, `${startsMs}`);
       for (const work of [doomed, () => new Promise(() => {})]) {
         const stopper = new AbortController();
         const failure = failureOf(bank.transaction(work, { signal: stopper.signal, timeoutMs: 60_000 }));

@@ -35,7 +35,7 @@ test('data routes require a bearer token, and accept none in a cookie or URL', a
       [path, { Authorization: 'Bearer wrong' }],
     ] as const) {
       // An EventSource sends no headers.
-      if (url.startsWith('/v1/watch?')) continue;
+      if (/^\/v1\/(watch|changes)\?/.test(url)) continue;
       const response = await app.send(new Request(`http://manager${url}`, { method, headers }));
       t.is(await codeOf(response), '401 not-authenticated', `${method} ${url}`);
       t.is(response.headers.get('WWW-Authenticate'), 'Bearer');

@@ -201,7 +201,7 @@ test('a delayed first attempt of a compare-and-set has no effect once its retry 
   const late = serial.cas('b', 'mine');
   t.like(serial.ask('n2', Opcode.cas, { ...late, isRepeated: true }).cas, { applied: false });
   t.true(serial.ask('n3', Opcode.cas, serial.cas('a', 'b')).cas?.applied);
-  t.like(serial.ask('n1', Opcode.cas, late).error, { outcome: 'not-applied' });
+  t.like(serial.ask('n1', Opcode.cas, late).cas, { applied: false }, 'the key keeps the result of the retry');
   t.is(serial.session.get('n1', 'k').value, 'b');
 });
 
