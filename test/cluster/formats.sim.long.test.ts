@@ -10,7 +10,8 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const INITIAL_MEMBERS = ['n1', 'n2', 'n3'];
 /** Longer than any voter waits before it proposes in place of the driver. */
 const LONG_MS = 25_000;
-const REFUSAL = /The cluster has format \d+, and .* offers only format \d+\. .*version.*without setting cluster\.format/;
+const REFUSAL =
+  /The cluster has format \d+, and .* offers only format \d+\. .*version.*without setting cluster\.format/;
 
 /** Three initial members and a spare fourth node. The `older` ones offer only the format of the previous release. */
 function running(seed: number, older: readonly string[], initialMembers = INITIAL_MEMBERS) {

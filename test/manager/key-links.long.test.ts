@@ -95,6 +95,7 @@ const VIEWER_ROUTES = [
   'getActivity',
   'listSlowRequests',
   'listConnections',
+  'listQueues',
 ];
 
 type Grpc = ReturnType<typeof createClient<typeof KeyValue>>;
