@@ -2,6 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { queue } from '@memdb/client';
 import test from 'ava';
 import { Redis } from 'ioredis';
 import { registerTlsMetrics } from '../../../src/daemon/node-tls.js';
@@ -120,6 +121,7 @@ test.serial(
         .counter('c')
         .add(2n ** 62n, { consistency: 'serial' })
         .catch(() => {});
+    await db.space('acme').enqueue(queue('mails'), 1);
     await db.close();
     const made = await runMemDb(t, ['app', 'create', 'shop', '--memory', '1MiB', '--timeout', '60s', '--json'], {
       directory,
