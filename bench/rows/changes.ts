@@ -7,7 +7,7 @@ import { PATIENT, withCluster } from '../peers/cluster-client.js';
 import { spread } from '../statistics.js';
 import { atMost, rowOfCpu, rowOfFigures } from './row.js';
 
-const CHANGES = 1000;
+const CHANGES = 400;
 const keyAt = (at: number): string => `ticket:${`${at}`.padStart(7, '0')}`;
 
 export const changes: Part = {
