@@ -5,12 +5,14 @@ import test from 'ava';
 
 /** A cluster in which a scan takes five seconds. */
 function stage(names: string[]) {
-  const cluster = { nowMs: 0, scans: 0, isDown: false };
+  const cluster = { nowMs: 0, scans: 0, isDown: false, end: Promise.resolve() };
   async function* countersBytes({ prefix }: { prefix: Uint8Array }) {
     cluster.scans++;
     cluster.nowMs += 5000;
     if (cluster.isDown) throw new Error('no quorum');
-    for (const name of names) if (name.startsWith(`${Buffer.from(prefix)}`)) yield Buffer.from(name);
+    const seen = names.filter((name) => name.startsWith(`${Buffer.from(prefix)}`));
+    await cluster.end;
+    for (const name of seen) yield Buffer.from(name);
   }
   const searches = new CounterSearches({
     ...realWorld(),
@@ -43,4 +45,26 @@ test('of many counters the lowest are kept, a prefix finds the others, and a fai
   await t.throwsAsync(find('shop:99999'), { message: 'no quorum' });
   cluster.isDown = false;
   t.deepEqual((await find('shop:99999')).names, ['shop:99999']);
+});
+
+test('a fresh search finds a counter that a running search has gone by', async (t) => {
+  const names: string[] = [];
+  const { cluster, find } = stage(names);
+  const { promise, resolve } = Promise.withResolvers<void>();
+  cluster.end = promise;
+  const running = find('shop:');
+  names.push('shop:a');
+  const fresh = [find('shop:', true), find('shop:', true)];
+  resolve();
+  await Promise.all([running, ...fresh]);
+  t.deepEqual([(await find('shop:')).names, cluster.scans], [['shop:a'], 2]);
+});
+
+test('what a fresh search has found stays listed, although an older search covers its prefix too', async (t) => {
+  const names: string[] = [];
+  const { find } = stage(names);
+  await find('shop:a');
+  await find('shop:');
+  names.push('shop:a');
+  for (const isFresh of [true, false, false]) t.deepEqual((await find('shop:a', isFresh)).names, ['shop:a']);
 });

@@ -21,8 +21,15 @@ interface Loaded<Answer> {
   readonly problem: string;
 }
 
-/** Gets a document of the REST API and, with `everyMs`, gets it again after each answer while the page is visible. */
-export function useReport<Answer>(path: string, everyMs?: number): Report<Answer> {
+/**
+ * Gets a document of the REST API and, with `everyMs`, gets it again after each answer while the page is visible.
+ * `ask` may make several requests for one answer. The pause is then `everyMs` for each.
+ */
+export function useReport<Answer>(
+  path: string,
+  everyMs?: number,
+  ask: (get: (path: string) => Promise<Answer>) => Promise<Answer> = (get) => get(path),
+): Report<Answer> {
   const [loaded, setLoaded] = useState<Loaded<Answer>>();
   const [round, setRound] = useState(0);
   useEffect(() => {
@@ -32,20 +39,29 @@ export function useReport<Answer>(path: string, everyMs?: number): Report<Answer
       if (!isOver)
         setLoaded((last) => ({ path, round, answer: last?.path === path ? last.answer : undefined, problem }));
     };
-    const load = async (): Promise<void> => {
+    let requests = 0;
+    const get = async (asked: string): Promise<Answer> => {
+      requests++;
       if (everyMs !== undefined)
         timer = setTimeout(fail, SILENCE_MS, 'The answer is overdue. What is shown may be stale.');
+      const request = send<Answer>('GET', asked, { timeoutMs: everyMs && REPEATED_TIMEOUT_MS });
+      const answer = await request.finally(() => clearTimeout(timer));
+      if (isOver) throw new Error('The page no longer shows this report.');
+      return answer;
+    };
+    const load = async (): Promise<void> => {
+      requests = 0;
       try {
-        const answer = await send<Answer>('GET', path, { timeoutMs: everyMs && REPEATED_TIMEOUT_MS });
+        const answer = await ask(get);
         if (!isOver) setLoaded({ path, round, answer, problem: '' });
       } catch (error) {
         fail(messageOf(error));
       }
-      clearTimeout(timer);
       repeat();
     };
     const repeat = (): void => {
-      if (!isOver && everyMs !== undefined) timer = setTimeout(() => (document.hidden ? repeat() : load()), everyMs);
+      if (!isOver && everyMs !== undefined)
+        timer = setTimeout(() => (document.hidden ? repeat() : load()), everyMs * requests);
     };
     void load();
     return () => {

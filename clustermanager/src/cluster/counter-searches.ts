@@ -3,9 +3,10 @@ import { byteText, textBytes } from '@memdb/protocol';
 import { KEY_LISTING_TIME_MS_MAX } from '../limits.js';
 import { type World, waitFor } from '../platform/world.js';
 
-const SEARCHES_KEPT = 16;
+/** One page may ask for 17 spellings of a prefix. */
+const SEARCHES_KEPT = 64;
 export const NAMES_KEPT = 2000;
-/** A search is repeated by itself after this many times its duration, so an open page makes the nodes scan 1 % of the time. */
+/** A search is repeated by itself after this many times its duration, so it makes the nodes scan 1 % of the time. */
 const REST_FACTOR = 100;
 
 export interface FoundCounters {
@@ -30,7 +31,9 @@ export class CounterSearches {
 
   /** Answers with what is known. If a search is due, it begins one, and waits a moment for it. Throws the error of a failed search, once. */
   async find(client: Pick<Client, 'countersBytes'>, prefix: string, isFresh: boolean): Promise<FoundCounters> {
-    const wider = [...this.#searches.values()].find((one) => one.hasAllNames && prefix.startsWith(one.prefix));
+    const [wider] = [...this.#searches.values()]
+      .filter((one) => one.hasAllNames && prefix.startsWith(one.prefix))
+      .sort((one, other) => other.completeSinceMs - one.completeSinceMs);
     const search = wider ?? this.#searches.get(prefix) ?? new Search(prefix, this.#world);
     this.#searches.delete(search.prefix);
     this.#searches.set(search.prefix, search);
@@ -52,10 +55,14 @@ interface Pass {
 
 class Search {
   readonly prefix: string;
+  /** When the last complete pass began, by the monotonic clock. */
+  completeSinceMs: number = Number.NEGATIVE_INFINITY;
   readonly #world: World;
   readonly #stopper = new AbortController();
   #complete: Pass | undefined;
   #running: Pass | undefined;
+  #passes: Promise<void> = Promise.resolve();
+  #isPassWanted = false;
   readonly #failures: unknown[] = [];
   #dueAtMs: number = Number.NEGATIVE_INFINITY;
 
@@ -69,12 +76,13 @@ class Search {
   }
 
   async read(client: Pick<Client, 'countersBytes'>, isFresh: boolean): Promise<FoundCounters> {
-    if (
-      this.#running === undefined &&
-      this.#failures.length === 0 &&
-      (isFresh || this.#world.monotonicMs() >= this.#dueAtMs)
-    )
-      await waitFor(this.#world, this.#run(client), KEY_LISTING_TIME_MS_MAX);
+    const isDue = this.#running === undefined && this.#world.monotonicMs() >= this.#dueAtMs;
+    if (this.#failures.length === 0 && (isFresh || isDue)) {
+      // A pass that is running may have gone by a new counter already, so another follows it.
+      this.#isPassWanted = true;
+      if (this.#running === undefined) this.#passes = this.#runWanted(client);
+      await waitFor(this.#world, this.#passes, KEY_LISTING_TIME_MS_MAX);
+    }
     if (this.#failures.length > 0) throw this.#failures.pop();
     const { names = [], found = 0 } = this.#complete ?? this.#running ?? {};
     const isSearching = this.#running !== undefined;
@@ -85,7 +93,13 @@ class Search {
     this.#stopper.abort();
   }
 
+  async #runWanted(client: Pick<Client, 'countersBytes'>): Promise<void> {
+    while (this.#isPassWanted && this.#failures.length === 0) await this.#run(client);
+    this.#running = undefined;
+  }
+
   async #run(client: Pick<Client, 'countersBytes'>): Promise<void> {
+    this.#isPassWanted = false;
     const beganAtMs = this.#world.monotonicMs();
     const pass: Pass = { names: [], found: 0, beganAtMs: this.#world.wallMs() };
     this.#running = pass;
@@ -95,11 +109,11 @@ class Search {
         if (pass.names.push(byteText(name)) === 2 * NAMES_KEPT) pass.names = lowest(pass.names);
       }
       this.#complete = pass;
+      this.completeSinceMs = beganAtMs;
       this.#dueAtMs = beganAtMs + REST_FACTOR * (this.#world.monotonicMs() - beganAtMs);
     } catch (error) {
       this.#failures.push(error);
     }
-    this.#running = undefined;
   }
 }
 

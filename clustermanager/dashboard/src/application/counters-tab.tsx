@@ -32,7 +32,7 @@ export function CountersTab({ route }: { readonly route: DataRoute }) {
   const [searchProblem, setSearchProblem] = useState('');
   /** The name that the open dialog begins with. */
   const [adding, setAdding] = useState<string>();
-  const { answer, problem, reload, path } = useSearchReport<CounterList>(
+  const { answer, problem, reload, paths } = useSearchReport<CounterList>(
     route.prefix ?? '',
     (prefix) => pathOfListing(route.name, 'counters', prefix),
     ({ counters, searchedAtMs }) => counters.length === 0 && searchedAtMs !== null,
@@ -50,7 +50,7 @@ export function CountersTab({ route }: { readonly route: DataRoute }) {
   const search = (): void => {
     setSearchProblem('');
     setIsPaused(false);
-    call('GET', withQuery(path, { fresh: 'true' })).then(reload, (error: unknown) =>
+    Promise.all(paths.map((path) => call('GET', withQuery(path, { fresh: 'true' })))).then(reload, (error: unknown) =>
       setSearchProblem(messageOf(error)),
     );
   };

@@ -147,6 +147,19 @@ export function testTypedInput(): void {
     await shown('0 held locks.');
   });
 
+  inBrowser('a search that found nothing shows a later counter or lock, however its name is spelled', async (t) => {
+    await visit(`${SHOP}?tab=counters&prefix=later:1`);
+    await shown('0 counters. Last searched');
+    await shop.db.counter(keyOf('later', 1)).add(1n, { consistency: 'quorum' });
+    await press('Find new counters');
+    t.is(await copied(page.getByRole('row', { name: 'later › 1' })), keyOf('later', 1));
+
+    await visit(`${SHOP}?tab=locks&prefix=later:`);
+    await shown('0 held locks.');
+    await using _lock = await shop.db.lock(keyOf('later', 2));
+    t.is(await copied(page.getByRole('row', { name: 'later › 2' })), keyOf('later', 2));
+  });
+
   inBrowser('on a phone a row keeps its name beside an expiry, and the focus stays below the top bar', async (t) => {
     await shop.db.set('narrow:deep:session-of-ada', 'x', { ttlMs: 100_000_000 });
     await page.setViewportSize({ width: 390, height: 500 });
