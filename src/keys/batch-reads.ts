@@ -27,6 +27,7 @@ const KEYS_IN_FLIGHT_MAX = 65_536;
 const POOLED_COMPARISONS_MAX = 64;
 /** A power of two. */
 const FILTER_SLOTS = 16_384;
+const [IS_PATIENT, IS_FORWARDED] = [1, 2];
 
 export interface BatchReadsOptions extends QuorumReadsOptions {
   readonly self: number;
@@ -41,24 +42,27 @@ export interface ConfirmationListener {
   onConfirmation(number: number, isConfirmed: boolean): void;
 }
 
-/** Keys that have the same replicas: those of one `getMany`, which is its `target`, or else those of listeners. The lists have an item for each. */
+/** Keys that have the same replicas. The lists have an item for each. */
 class Comparison extends QuorumRead {
   /** The body of its `compareVersions`. */
   readonly body: OutgoingBuffer = new OutgoingBuffer();
   count = 0;
   readonly hashes: number[] = [];
-  /** The batch, or its wrapper for a sampled key. All have the same `out`. */
-  readonly targets: ReplyTarget[] = [];
-  readonly listeners: ConfirmationListener[] = [];
+  /** A `get` has a target, and a confirmation has a listener instead. */
+  readonly targets: (ReplyTarget | undefined)[] = [];
+  readonly listeners: (ConfirmationListener | undefined)[] = [];
   /** Or the numbers of the confirmations. */
   readonly correlations: number[] = [];
+  readonly deadlinesMs: number[] = [];
+  /** `IS_PATIENT` and `IS_FORWARDED`. */
+  readonly traits: number[] = [];
   /** Of this node's record when it was compared; 0 without one. */
   readonly lsns: number[] = [];
   /** Bit mask of the other replicas that hold the same version. */
   readonly agreeing: number[] = [];
 
   /** Returns the index of the new item. */
-  add(hash: number, key: Span, version: HeldVersion, correlation: number): number {
+  add(hash: number, key: Span, version: HeldVersion, correlation: number, deadlineMs: number): number {
     const { body } = this;
     const at = body.reserve(VERSION_HEADER_BYTES + key.length);
     body.view.setUint32(at, version.held | (key.length << 16), true);
@@ -67,6 +71,8 @@ class Comparison extends QuorumRead {
     const index = this.count++;
     this.hashes[index] = hash;
     this.correlations[index] = correlation;
+    this.deadlinesMs[index] = deadlineMs;
+    this.deadlineMs = Math.min(this.deadlineMs, deadlineMs);
     this.lsns[index] = version.lsn;
     this.agreeing[index] = 0;
     return index;
@@ -79,16 +85,18 @@ class Comparison extends QuorumRead {
 }
 
 /**
- * Coordinates the quorum reads of a `getMany` together (docs/design/quorum.md#batches). A key on which a majority agrees is answered
+ * Coordinates the quorum `get`s of one turn together (docs/design/quorum.md#batches). A key on which a majority agrees is answered
  * from this node's store. Whatever else happens to it, it becomes a read of its own. The confirmations of serial keys that one turn
- * needs share a comparison in the same way. Hot path.
+ * needs are in the same comparison. Hot path.
  *
  * Invariant: a key is answered here only with the very record that a majority has vouched for, after its request had arrived.
  */
 export class BatchReads extends QuorumReads<Comparison> {
   readonly #options: BatchReadsOptions;
-  /** The comparisons that are not sent yet, by their `placeOf`. */
-  readonly #unsent: Map<number, Comparison> = new Map();
+  /** The comparisons that this turn will send. */
+  #unsent: Comparison[] = [];
+  /** The last of them for each replica set, by its index. */
+  readonly #open: (Comparison | undefined)[] = [];
   readonly #pool: Comparison[] = [];
   /** How many unanswered keys there are, by their `saltedHash`. */
   readonly #filter: Uint32Array = new Uint32Array(FILTER_SLOTS);
@@ -107,19 +115,22 @@ export class BatchReads extends QuorumReads<Comparison> {
     return this.#keys;
   }
 
-  /** Takes a `get` of a batch, whose key has this node among its replicas. Returns false if it needs a read of its own. */
+  /** Takes a `get` whose key has this node among its replicas. Returns false if it needs a read of its own. */
   take(request: Request, set: ReplicaSet): boolean {
-    const { target, keyValue } = request;
+    const { target, keyValue, correlation, deadlineMs, isPatient, isForwarded } = request;
     const { hash, bytes, view, keyStart, keyLength } = keyValue;
     if (request.consistency !== Consistency.quorum || !this.#mayCompare(keyLength) || !this.#mayAnswer(hash))
       return false;
-    const { replica, store } = this.#options;
-    this.#makeRoom(set, keyLength, target);
+    const { replica, store, zones } = this.#options;
+    // A logged trace lists each replica's answer. Over a long link, a difference would cost a second round trip.
+    if (!request.isOfBatch && (target.trace?.id !== undefined || zones.longLinkMs !== 0)) return false;
     const version = replica.vouchedVersion(hash, view, keyStart, keyLength);
     if (version === undefined || (store.found.serial && store.found.head.isCollection)) return false;
-    const comparison = this.#unsent.get(placeOf(set, target)) ?? this.#open(set, hash, request.deadlineMs, target);
+    const comparison = this.#unsentFor(set, hash, keyLength);
     const key = this.#key.point(bytes, view, keyStart, keyLength);
-    comparison.targets[comparison.add(hash, key, version, request.correlation)] = target;
+    const index = comparison.add(hash, key, version, correlation, deadlineMs);
+    comparison.targets[index] = target;
+    comparison.traits[index] = (isPatient ? IS_PATIENT : 0) | (isForwarded ? IS_FORWARDED : 0);
     key.clear();
     this.#filter[slotOf(target.session, hash)]++;
     this.#keys++;
@@ -134,13 +145,12 @@ export class BatchReads extends QuorumReads<Comparison> {
     const { sets, replica } = this.#options;
     const set = sets.ofHash(hash);
     const isAlone = set.majority === 1 && set.nextMajority === 0;
-    this.#makeRoom(set, key.length, undefined);
     const mayCount = isAlone ? set.coordinates : set.selfIndex !== -1 && this.#mayCompare(key.length);
     const version = mayCount ? replica.vouchedVersion(hash, key.view, key.start, key.length) : undefined;
     if (version === undefined || isAlone) listener.onConfirmation(number, version !== undefined);
     else {
-      const comparison = this.#unsent.get(placeOf(set, undefined)) ?? this.#open(set, hash, deadlineMs, undefined);
-      comparison.listeners[comparison.add(hash, key, version, number)] = listener;
+      const comparison = this.#unsentFor(set, hash, key.length);
+      comparison.listeners[comparison.add(hash, key, version, number, deadlineMs)] = listener;
     }
   }
 
@@ -154,33 +164,31 @@ export class BatchReads extends QuorumReads<Comparison> {
     return this.#keys < KEYS_IN_FLIGHT_MAX && (!store.evicts || zones.nearestReplicasOfHash(hash)[0] === self);
   }
 
-  /** Sends the unsent comparison for these replicas, unless it can take the key. */
-  #makeRoom(set: ReplicaSet, keyLength: number, target: ReplyTarget | undefined): void {
-    const comparison = this.#unsent.get(placeOf(set, target));
-    if (comparison === undefined) return;
-    const fits = comparison.body.end + VERSION_HEADER_BYTES + keyLength <= BODY_BYTES_MAX;
-    if (fits && comparison.target?.out === target?.out) return;
-    this.#unsent.delete(placeOf(set, target));
-    this.start(comparison);
-  }
-
-  #open(set: ReplicaSet, hash: number, deadlineMs: number, target: ReplyTarget | undefined): Comparison {
+  /** A comparison of this turn that has room for the key. */
+  #unsentFor(set: ReplicaSet, hash: number, keyLength: number): Comparison {
+    const open = this.#open[set.index];
+    if (open !== undefined && open.body.end + VERSION_HEADER_BYTES + keyLength <= BODY_BYTES_MAX) return open;
     const { sets, turn } = this.#options;
     const comparison = this.#pool.pop() ?? new Comparison();
-    comparison.target = target;
     comparison.consistency = Consistency.quorum;
-    comparison.deadlineMs = deadlineMs;
+    comparison.deadlineMs = Number.POSITIVE_INFINITY;
     comparison.partition = partitionOfHash(hash, sets.partitions);
-    this.#unsent.set(placeOf(set, target), comparison);
+    this.#open[set.index] = comparison;
+    this.#unsent.push(comparison);
     turn.wake();
     return comparison;
   }
 
+  #takeUnsent(): Comparison[] {
+    const unsent = this.#unsent;
+    this.#unsent = [];
+    this.#open.fill(undefined);
+    return unsent;
+  }
+
   /** Sends the comparisons of this turn. */
   flush(): void {
-    if (this.#unsent.size === 0) return;
-    for (const comparison of this.#unsent.values()) this.start(comparison);
-    this.#unsent.clear();
+    if (this.#unsent.length !== 0) for (const comparison of this.#takeUnsent()) this.start(comparison);
   }
 
   /** False if `session` surely has no unanswered key with this hash here. */
@@ -190,17 +198,16 @@ export class BatchReads extends QuorumReads<Comparison> {
 
   isInFlight(session: object, hash: number): boolean {
     if (!this.mayHave(session, hash)) return false;
-    return [...this.#unsent.values(), ...this.all()].some(({ target, hashes, count }) => {
-      const index = target?.session === session ? hashes.indexOf(hash) : -1;
-      return index !== -1 && index < count;
+    return [...this.#unsent, ...this.all()].some(({ targets, hashes }) => {
+      let index = hashes.indexOf(hash);
+      while (index !== -1 && targets[index]?.session !== session) index = hashes.indexOf(hash, index + 1);
+      return index !== -1;
     });
   }
 
   /** The keys of a comparison may no longer have the same replicas. */
   override onEpoch(): void {
-    const comparisons = [...this.#unsent.values(), ...this.all()];
-    this.#unsent.clear();
-    for (const comparison of comparisons) this.fail(comparison);
+    for (const comparison of [...this.#takeUnsent(), ...this.all()]) this.fail(comparison);
   }
 
   protected override replicasToAsk(partition: number): Uint16Array {
@@ -249,39 +256,45 @@ export class BatchReads extends QuorumReads<Comparison> {
   }
 
   #end(comparison: Comparison, isAnswered: boolean): void {
-    const { target, count, targets, listeners, correlations } = comparison;
+    const { body, count, targets, listeners, correlations } = comparison;
     this.release(comparison);
-    if (target !== undefined) this.#answer(comparison, target, isAnswered);
-    else
-      for (let index = 0; index < count; index++)
-        listeners[index].onConfirmation(correlations[index], isAnswered && comparison.isAgreed(index));
-    comparison.count = targets.length = listeners.length = 0;
-    comparison.body.clear();
+    for (let index = 0, item = 0; index < count; index++) {
+      const isAgreed = isAnswered && comparison.isAgreed(index);
+      const target = targets[index];
+      if (target === undefined) listeners[index]?.onConfirmation(correlations[index], isAgreed);
+      else this.#answer(comparison, index, item, target, isAgreed);
+      targets[index] = listeners[index] = undefined;
+      item += VERSION_HEADER_BYTES + body.view.getUint16(item + 2, true);
+    }
+    comparison.count = 0;
+    body.clear();
     if (this.#pool.length < POOLED_COMPARISONS_MAX) this.#pool.push(comparison);
   }
 
-  #answer(comparison: Comparison, target: ReplyTarget, isAnswered: boolean): void {
+  /** Answers the `get` whose item begins at `item` in the body, or makes it a read of its own. */
+  #answer(comparison: Comparison, index: number, item: number, target: ReplyTarget, isAgreed: boolean): void {
     const { store, reads, localReads } = this.#options;
-    const { body, count, hashes, targets, correlations, lsns } = comparison;
+    const { bytes, view } = comparison.body;
+    const hash = comparison.hashes[index];
     const request = this.#request;
     const { keyValue } = request;
-    request.deadlineMs = comparison.deadlineMs;
-    keyValue.bytes = body.bytes;
-    keyValue.view = body.view;
-    for (let index = 0, item = 0; index < count; index++, item = keyValue.keyStart + keyValue.keyLength) {
-      const hash = hashes[index];
-      request.target = targets[index];
-      request.correlation = correlations[index];
-      keyValue.hash = hash;
-      keyValue.keyStart = item + VERSION_HEADER_BYTES;
-      keyValue.keyLength = body.view.getUint16(item + 2, true);
-      this.#filter[slotOf(target.session, hash)]--;
-      const isAgreed = isAnswered && comparison.isAgreed(index);
-      const has = isAgreed && store.lookup(hash, body.view, keyValue.keyStart, keyValue.keyLength);
-      if (isAgreed && this.#isUnchanged(has, lsns[index])) localReads.answerWithFound(request, has);
-      else reads.read(request);
-    }
-    this.#keys -= count;
+    request.target = target;
+    request.correlation = comparison.correlations[index];
+    request.deadlineMs = comparison.deadlinesMs[index];
+    request.isPatient = (comparison.traits[index] & IS_PATIENT) !== 0;
+    request.isForwarded = (comparison.traits[index] & IS_FORWARDED) !== 0;
+    keyValue.bytes = bytes;
+    keyValue.view = view;
+    keyValue.hash = hash;
+    keyValue.keyStart = item + VERSION_HEADER_BYTES;
+    keyValue.keyLength = view.getUint16(item + 2, true);
+    this.#filter[slotOf(target.session, hash)]--;
+    this.#keys--;
+    const has = isAgreed && store.lookup(hash, view, keyValue.keyStart, keyValue.keyLength);
+    if (isAgreed) target.trace?.markStage('quorum');
+    if (target.closed) target.inflight--;
+    else if (isAgreed && this.#isUnchanged(has, comparison.lsns[index])) localReads.answerWithFound(request, has);
+    else reads.read(request);
   }
 
   /** Whether `store.found` is what was compared. A serial value expires only through a round, and a plain one at first through a repair. */
@@ -292,11 +305,6 @@ export class BatchReads extends QuorumReads<Comparison> {
     if (found.expiresAtMs === 0 || found.expiresAtMs > turn.wallMs) return true;
     return !found.serial && !hasJustExpired(found.expiresAtMs, turn.wallMs);
   }
-}
-
-/** A replica set has one unsent comparison for a `getMany`, and one for confirmations. */
-function placeOf({ index }: ReplicaSet, target: ReplyTarget | undefined): number {
-  return 2 * index + (target === undefined ? 1 : 0);
 }
 
 function slotOf(session: object, hash: number): number {

@@ -36,6 +36,23 @@ test('a getMany compares values, deletions, absent keys and serial strings toget
     t.is(singles.count, 0);
   }));
 
+test('single gets of two clients are compared too, and one whose replicas differ becomes a read of its own', (t) =>
+  withClient({}, async (db, cluster) => {
+    const clients = [db, await clientOn(cluster, 'other')];
+    await db.setMany(KEYS.map((key) => [key, key]));
+    const node = await proposerOf(db, cluster, KEYS[0]);
+    await pass(cluster, 100);
+    const singles = countSingleReads(cluster);
+    t.deepEqual(await Promise.all(KEYS.map((key, at) => clients[at % 2].get(key))), KEYS);
+    t.is(singles.count, 0);
+    const { streams } = cluster.node(node).replication ?? t.fail();
+    for (const stream of streams) stream?.close();
+    await db.set(KEYS[0], 'new', { consistency: 'one' });
+    await pass(cluster, 20);
+    t.is(await db.get(KEYS[0]), 'new');
+    t.is(singles.count, 1);
+  }));
+
 test('a getMany does not return a version that has replaced the compared one, and that only its node holds', (t) =>
   withClient({}, async (db, cluster) => {
     const { world, names } = cluster;
