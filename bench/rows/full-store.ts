@@ -22,7 +22,7 @@ export interface Plan {
   readonly value: string;
 }
 
-/** The rules of docs/reference/sizing.md. */
+/** The rules of docs/reference/memory.md. */
 export function planOf(machineBytes: number, store: string, valueBytes: number): Plan {
   const max = Math.floor((10 * (machineBytes / 2 ** 20 - 576)) / 11) * 2 ** 20;
   const bytes = Math.floor(store === 'plain' ? (4 * max) / 5 : (2 * max) / 3);

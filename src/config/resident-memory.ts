@@ -1,4 +1,4 @@
-/** The formula for the memory of a server (docs/reference/sizing.md#memory). The Helm chart repeats it. */
+/** The formula for the memory of a server (docs/reference/memory.md#sizing). The Helm chart repeats it. */
 
 const MiB: number = 2 ** 20;
 

@@ -172,7 +172,7 @@ export const REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
 
 /**
  * The same at a process with this `storage.max_memory`, or 0 for none. A reply takes about four times its size, and must fit the
- * reserve beyond that limit (docs/reference/sizing.md#memory). The longest value always fits.
+ * reserve beyond that limit (docs/reference/memory.md#sizing). The longest value always fits.
  */
 export function replyBytesWithin(maxMemoryBytes: number): number {
   const bytes = VALUE_BYTES_HARD_MAX + Math.floor(maxMemoryBytes / 2 ** 25) * 2 ** 20;

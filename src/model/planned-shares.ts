@@ -1,4 +1,4 @@
-/** What an operator may plan to store in a node's `storage.max_memory` (docs/reference/sizing.md#memory). */
+/** What an operator may plan to store in a node's `storage.max_memory` (docs/reference/memory.md#sizing). */
 
 /** Compaction stays affordable up to this share of live data. */
 const DATA_SHARE: number = 4 / 5;

@@ -11,7 +11,7 @@ import { bytesOfExtra } from '../space-extras.js';
 
 /** What a node needs beside the bytes of keys and values, as the metrics of live records and the index show it. */
 const KEY_OVERHEAD_BYTES = 40;
-/** This includes the proposer's index, and the journal (docs/reference/sizing.md). */
+/** This includes the proposer's index, and the journal (docs/reference/memory.md#sizing). */
 const ATOMIC_KEY_OVERHEAD_BYTES = 130;
 const COLLECTION_OVERHEAD_BYTES = 120;
 /** What a collection of a main store counts against its application's limit, beside what a string does. */

@@ -3,7 +3,7 @@ import { commandsFor } from '../../../src/cli/command-table.js';
 import type { CliContext } from '../../../src/cli/context/cli-context.js';
 import { FINE_POINTS } from '../../../src/cli/fine-points.js';
 import { TASKS } from '../../../src/cli/overview.js';
-import { literal, page } from './markdown.js';
+import { literal, pageAfterItsBeginning } from './markdown.js';
 
 /** An option that so many commands have, with the same words, is explained once. */
 const SHARED_FROM = 8;
@@ -64,8 +64,9 @@ export async function commandsPage(): Promise<string> {
     commands
       .filter(([name]) => name.split(' ')[0] === first)
       .flatMap(([name, command]) => sectionOf(name, command, shared));
-  return page('Commands', [
-    '[The command line](cli.md) explains how a command finds its cluster, `--json`, and the exit codes. Options in brackets have these meanings:',
+  return pageAfterItsBeginning('docs/reference/commands.md', [
+    '## Shared options',
+    'Options in brackets have these meanings:',
     shared.join('\n'),
     ...Object.entries(TASKS).flatMap(([task, names]) => [`## ${task}`, ...Object.keys(names).flatMap(sectionsOf)]),
   ]);

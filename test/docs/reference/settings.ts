@@ -11,7 +11,7 @@ const INTRODUCTION = `Later sources override earlier ones:
 5. [settings of the whole cluster](#settings-of-the-whole-cluster).
 
 \`memdb server --print-config\` shows each effective value and its source, and \`--check-config\` all mistakes, including
-unknown keys. [SIGHUP](nodes.md) reloads some settings.
+unknown keys. [SIGHUP](reconfiguration.md#running-a-node) reloads some settings.
 
 Sizes are "16MiB", "2GB" or a number of bytes: KB, MB and GB are powers of 1000; KiB, MiB and GiB, or K, M and G alone,
 of 1024. Times always have a unit: "100ms", "2s", "1m", "1d". An IPv6 host stands in brackets. A name has letters, digits,

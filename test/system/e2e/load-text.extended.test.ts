@@ -43,7 +43,7 @@ test('ten thousand lines of real text survive the death of a node half-way, byte
 test('the load-text example can be rerun, also after kills, and leaves all nodes running', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
-  const text = join(repository, 'docs/reference/cli.md');
+  const text = join(repository, 'docs/reference/commands.md');
   const running = (): number => dev.cluster().nodes.filter(({ pid }) => pid !== null).length;
   t.is((await runMemDb(t, ['kill', '2', '--yes'], { directory })).code, 0);
   for (const round of [1, 2]) {

@@ -5,7 +5,7 @@ import { runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
 
 const KEYS = 4;
 
-// The steps of docs/reference/troubleshooting.md#no-node-starts-any-more.
+// The steps of docs/reference/runbooks.md#no-node-starts-any-more.
 test.serial(
   'after two of three nodes are lost for good, the remaining data is salvaged and restored into a new cluster',
   async (t) => {

@@ -24,7 +24,7 @@ test('concurrent word counts are exact while nodes are killed', async (t) => {
   const next = await runMemDb(t, ['counter', 'subtract', 'tickets', '--consistency', 'serial'], { directory });
   t.is(next.stdout.toString(), '2\n');
 
-  const files = [text, join(repository, 'docs/reference/serial.md')];
+  const files = [text, join(repository, 'docs/reference/guarantees.md')];
   const count = await new Program(t, tsx, [example, ...files, '--json'], { directory }).ended;
   t.is(count.code, 0, count.stderr);
   const report = JSON.parse(count.stdout.toString());
