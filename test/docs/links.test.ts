@@ -10,10 +10,14 @@ interface Link {
   readonly heading: string | undefined;
 }
 
-/** The anchors of a page's headings. */
+/** The anchors of a page: those of its headings, which get a number if they recur, and the explicit ones. */
 function headings(page: string): string[] {
   const outsideOfCode = read(page).replace(/^```[\s\S]*?^```/gm, '');
-  return [...outsideOfCode.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) => anchorOf(text));
+  const anchors = [...outsideOfCode.matchAll(/^#+ (.*)$/gm)].map(([, text = '']) => anchorOf(text));
+  const numbered = Map.groupBy(anchors, (anchor) => anchor)
+    .values()
+    .flatMap((same) => same.map((anchor, at) => (at === 0 ? anchor : `${anchor}-${at}`)));
+  return [...numbered, ...[...outsideOfCode.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id)];
 }
 
 /** Links of a page to files of this repository, relative to the page. */
