@@ -1,4 +1,5 @@
 import { commandsPage } from './commands.js';
+import { errorsPage } from './errors.js';
 import { metricsPage } from './metrics.js';
 import { settingsPage } from './settings.js';
 
@@ -6,5 +7,6 @@ import { settingsPage } from './settings.js';
 export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/commands.md': commandsPage,
   'docs/reference/configuration.md': settingsPage,
+  'docs/reference/errors.md': errorsPage,
   'docs/reference/metrics.md': metricsPage,
 };

@@ -54,23 +54,23 @@ tests:
       - alertname: MemDbNodeDown
         eval_time: 10m
         exp_alerts:
-          - { exp_labels: { severity: critical, job: memdb, instance: a2 }, exp_annotations: { summary: a2 does not serve } }
-          - { exp_labels: { severity: critical, job: memdb, instance: a3 }, exp_annotations: { summary: a3 does not serve } }
+          - { exp_labels: { severity: critical, job: memdb, instance: a2 }, exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbnodedown", summary: a2 does not serve } }
+          - { exp_labels: { severity: critical, job: memdb, instance: a3 }, exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbnodedown", summary: a3 does not serve } }
       - alertname: MemDbQuorumLost
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a1 }
-            exp_annotations: { summary: "a1 reaches no majority of the replicas of 256 partitions: reads and writes at quorum fail there" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbquorumlost", summary: "a1 reaches no majority of the replicas of 256 partitions: reads and writes at quorum fail there" }
       - alertname: MemDbMemberUnreachable
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: a1 does not reach 2 members }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbmemberunreachable", summary: a1 does not reach 2 members }
       - alertname: MemDbManagerDown
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb-manager, instance: m }
-            exp_annotations: { summary: the manager m does not answer }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbmanagerdown", summary: the manager m does not answer }
 
   - name: disk and memory run full, and then writes are refused; the first refusal counts
     interval: 1m
@@ -93,26 +93,26 @@ tests:
         eval_time: 12m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: the disk of a1 has 476.8MiB left }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbdiskfilling", summary: the disk of a1 has 476.8MiB left }
           - exp_labels: { severity: warning, job: memdb, instance: a2 }
-            exp_annotations: { summary: the disk of a2 has 10GiB left }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbdiskfilling", summary: the disk of a2 has 10GiB left }
       - alertname: MemDbMemoryFilling
         eval_time: 12m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: "the data of a1 takes 85% of storage.max_memory, and nothing is evicted" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbmemoryfilling", summary: "the data of a1 takes 85% of storage.max_memory, and nothing is evicted" }
       - alertname: MemDbWritesRefused
         eval_time: 12m
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a1, code: storage-full }
-            exp_annotations: { summary: "a1 refuses writes: storage-full" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbwritesrefused", summary: "a1 refuses writes: storage-full" }
       - alertname: MemDbRangesRefused
         eval_time: 12m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a2, application: shop }
-            exp_annotations: { summary: "ranges of shop fail at a2, since their index has no room: raise storage.max_memory, or delete keys" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbrangesrefused", summary: "ranges of shop fail at a2, since their index has no room: raise storage.max_memory, or delete keys" }
           - exp_labels: { severity: warning, job: memdb, instance: a2 }
-            exp_annotations: { summary: "ranges of keys without an application fail at a2, since their index has no room: raise storage.max_memory, or delete keys" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbrangesrefused", summary: "ranges of keys without an application fail at a2, since their index has no room: raise storage.max_memory, or delete keys" }
 
   - name: a limit comes near and is reached, without a client that is refused
     interval: 1m
@@ -126,12 +126,12 @@ tests:
         eval_time: 8m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1, limit: max_entries }
-            exp_annotations: { summary: a1 uses 90% of its limit max_entries }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdblimitnear", summary: a1 uses 90% of its limit max_entries }
       - alertname: MemDbLimitReached
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a1, limit: max_entries }
-            exp_annotations: { summary: "a1 has reached its limit max_entries: memdb status says what to do" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdblimitreached", summary: "a1 has reached its limit max_entries: memdb status says what to do" }
 
   - name: a node that falls behind, fails, is slow, damaged or tried
     interval: 1m
@@ -155,52 +155,52 @@ tests:
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: a1 is 1 epochs behind other nodes }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbepochsdiffer", summary: a1 is 1 epochs behind other nodes }
       - alertname: MemDbZoneLag
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1, of: far }
-            exp_annotations: { summary: a1 finds zone far 45 s behind }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbzonelag", summary: a1 finds zone far 45 s behind }
       - alertname: MemDbReplicationLag
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: a1 is 200000 records ahead of its slowest peer }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbreplicationlag", summary: a1 is 200000 records ahead of its slowest peer }
       - alertname: MemDbOperationsFail
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: more than one request in a hundred fails at a1 }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdboperationsfail", summary: more than one request in a hundred fails at a1 }
       - alertname: MemDbPeerLeftBehind
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1, peer: "2" }
-            exp_annotations: { summary: node 2 does not get what a1 writes }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbpeerleftbehind", summary: node 2 does not get what a1 writes }
       - alertname: MemDbSlowSync
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: one sync in a hundred takes more than 100 ms on a1 }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbslowsync", summary: one sync in a hundred takes more than 100 ms on a1 }
       - alertname: MemDbEventLoopBusy
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: a1 keeps events waiting for 0.75 s }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbeventloopbusy", summary: a1 keeps events waiting for 0.75 s }
       - alertname: MemDbDamagedFiles
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: "a1 found 3 damaged files and replaced them: look at its disk" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbdamagedfiles", summary: "a1 found 3 damaged files and replaced them: look at its disk" }
       - alertname: MemDbAuthenticationFailures
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: somebody tries keys at a1 }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbauthenticationfailures", summary: somebody tries keys at a1 }
       - alertname: MemDbCertificateExpires
         eval_time: 90m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a, instance: a1 }
-            exp_annotations: { summary: the certificate of a1 expires in 10d 0h 0m 0s }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbcertificateexpires", summary: the certificate of a1 expires in 10d 0h 0m 0s }
 
   - name: purges are blocked, and memory lasts ten minutes on one node and a week on another
     interval: 1m
@@ -213,7 +213,7 @@ tests:
         eval_time: 5m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: "a1 cannot purge deleted keys, and its memory or an application is full in 10m 0s: bring back or remove the member that is away" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbpurgeblocked", summary: "a1 cannot purge deleted keys, and its memory or an application is full in 10m 0s: bring back or remove the member that is away" }
 
   - name: a link is cut, and a disk hangs
     interval: 1m
@@ -225,12 +225,12 @@ tests:
         alertname: MemDbLinkCut
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1, peer: "2" }
-            exp_annotations: { summary: "a1 cannot connect to node 2, although that runs" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdblinkcut", summary: "a1 cannot connect to node 2, although that runs" }
       - eval_time: 3m
         alertname: MemDbDiskHangs
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a3 }
-            exp_annotations: { summary: "the disk of a3 has not finished a sync for 3m 0s" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbdiskhangs", summary: "the disk of a3 has not finished a sync for 3m 0s" }
 
   - name: the backups of one cluster stop; in another only a node has missed them, and a third never had one
     interval: 1m
@@ -245,9 +245,9 @@ tests:
         eval_time: 28h
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, cluster: a }
-            exp_annotations: { summary: "the last complete backup is 1d 3h 0m 0s old" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbbackupold", summary: "the last complete backup is 1d 3h 0m 0s old" }
           - exp_labels: { severity: warning, job: memdb, cluster: c, backup: never }
-            exp_annotations: { summary: "no backup of this cluster has ever been completed. If it was restored, its schedule needs a new target" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbbackupold", summary: "no backup of this cluster has ever been completed. If it was restored, its schedule needs a new target" }
 
   - name: one queue has lost its workers, one has failed jobs at two nodes, and one has had a held job for three days
     interval: 1m
@@ -266,19 +266,19 @@ tests:
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, application: shop, queue: mails }
-            exp_annotations: { summary: "a job of the queue mails has been due for 15m 0s: its workers are down, or too few" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbqueuestuck", summary: "a job of the queue mails has been due for 15m 0s: its workers are down, or too few" }
       - alertname: MemDbJobsFailed
         eval_time: 8m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, application: shop, queue: hooks }
-            exp_annotations: { summary: "the queue hooks has 3 failed jobs: see memdb jobs failed, and retry or delete them" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbjobsfailed", summary: "the queue hooks has 3 failed jobs: see memdb jobs failed, and retry or delete them" }
       - { alertname: MemDbJobsFailed, eval_time: 15m, exp_alerts: [] }
       - { alertname: MemDbJobsNearTooLate, eval_time: 8m, exp_alerts: [] }
       - alertname: MemDbJobsNearTooLate
         eval_time: 15m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, application: shop, queue: pay }
-            exp_annotations: { summary: "a failed or held job of the queue pay is 3d 0h 10m 0s old, and after seven days its once fails: retry, resume or delete it" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbjobsneartoolate", summary: "a failed or held job of the queue pay is 3d 0h 10m 0s old, and after seven days its once fails: retry, resume or delete it" }
 
   - name: a node and a manager each outlive one unexpected error
     interval: 1m
@@ -290,9 +290,9 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: "a fault of MemDB has ended a client's connection or request at a1. Please report the log line unexpected-error" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbunexpectederrors", summary: "a fault of MemDB has ended a client's connection or request at a1. Please report the log line unexpected-error" }
           - exp_labels: { severity: warning, job: manager, instance: m1 }
-            exp_annotations: { summary: "a fault of MemDB has ended a client's connection or request at m1. Please report the log line unexpected-error" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbunexpectederrors", summary: "a fault of MemDB has ended a client's connection or request at m1. Please report the log line unexpected-error" }
       - { alertname: MemDbUnexpectedErrors, eval_time: 30m, exp_alerts: [] }
 
   - name: Redis clients get refusals at three nodes, and somebody mistypes a password at a fourth
@@ -308,17 +308,17 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a1 }
-            exp_annotations: { summary: "Redis clients send wrong passwords to a1: an application has an outdated key, or somebody tries keys" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbredispasswordswrong", summary: "Redis clients send wrong passwords to a1: an application has an outdated key, or somebody tries keys" }
       - alertname: MemDbCrossSlot
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a2 }
-            exp_annotations: { summary: "Redis clients get CROSSSLOT at a2, which many hide. The log line crossslot names their access key; replace it with one from memdb app create" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbcrossslot", summary: "Redis clients get CROSSSLOT at a2, which many hide. The log line crossslot names their access key; replace it with one from memdb app create" }
       - alertname: MemDbDatabaseFull
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, job: memdb, instance: a3, database: "32" }
-            exp_annotations: { summary: database 32 answers OOM at a3 }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbdatabasefull", summary: database 32 answers OOM at a3 }
       - { alertname: MemDbCrossSlot, eval_time: 30m, exp_alerts: [] }
 
   - name: an application fills beside a full cache
@@ -338,7 +338,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, application: shop }
-            exp_annotations: { summary: "application shop uses 85% of its limit: delete data, or raise the limit with memdb app set" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbapplicationfilling", summary: "application shop uses 85% of its limit: delete data, or raise the limit with memdb app set" }
 
   - name: a full application fires its own alert, and none of the node
     interval: 1m
@@ -353,7 +353,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, application: shop }
-            exp_annotations: { summary: "application shop is refused writes at its limit: delete data, or raise the limit with memdb app set" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbapplicationfull", summary: "application shop is refused writes at its limit: delete data, or raise the limit with memdb app set" }
       - { alertname: MemDbWritesRefused, eval_time: 10m, exp_alerts: [] }
       - { alertname: MemDbOperationsFail, eval_time: 10m, exp_alerts: [] }
 
@@ -367,7 +367,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, instance: a2 }
-            exp_annotations: { summary: "the indexes of ranges run out of room at a2, and ranges fail without them: raise storage.max_memory" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbrangeindexfilling", summary: "the indexes of ranges run out of room at a2, and ranges fail without them: raise storage.max_memory" }
 
   - name: a database fills beside a full cache, a node refuses its keys file, and a clock is behind
     interval: 1m
@@ -387,14 +387,14 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, instance: a1, database: "32", database_name: shop/0 }
-            exp_annotations: { summary: "database shop/0 uses 85% of its limit at a1, and nothing is evicted" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbdatabasefilling", summary: "database shop/0 uses 85% of its limit at a1, and nothing is evicted" }
       - alertname: MemDbReloadFailed
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, instance: a2 }
-            exp_annotations: { summary: "a2 has refused its changed configuration, keys file or certificate: mend that before it restarts" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbreloadfailed", summary: "a2 has refused its changed configuration, keys file or certificate: mend that before it restarts" }
       - alertname: MemDbClockWrong
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: warning, instance: a3 }
-            exp_annotations: { summary: "the clock of a3 differs from those of most members by -60 s" }
+            exp_annotations: { runbook_url: "file:///usr/share/doc/memdb/docs/reference/runbooks.md#memdbclockwrong", summary: "the clock of a3 differs from those of most members by -60 s" }
