@@ -12,6 +12,8 @@ const FIRST_FORMATS = {
   registerMarks: 10,
   /** The claim of a period has an expiry. Earlier nodes would evict it. */
   expiringClaims: 10,
+  /** The line of a lock takes the edit `insert`, so a client may hold most of its waiters back. */
+  insertsTickets: 10,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -32,19 +32,25 @@ export interface LockTicket {
   readonly value?: string | undefined;
   /** The `lockTag` of its key, if its client reports it while it waits. Clients of release 0.5.0 do not. */
   readonly tag?: number | undefined;
+  /** When a waiter arrived, by the proposer's wall clock. It only tells `insert` where a ticket belongs. */
+  readonly since?: number | undefined;
 }
 
 /**
  * `join` adds a ticket at the end, and `take` adds it only to an empty line; both leave it alone if it is there. `renew`
  * replaces the ticket of its holder. `leave` removes that, and `evict` removes it unless it has another nonce by now.
+ * `insert` is a `join` of a waiter that its client has held back, and puts the ticket at the place of its arrival.
  */
 export interface LockEdit {
-  readonly verb: 'join' | 'take' | 'renew' | 'leave' | 'evict';
+  readonly verb: 'join' | 'take' | 'renew' | 'leave' | 'evict' | 'insert';
   readonly ticket: LockTicket;
+  /** Of an `insert`: how long the waiter was held back, and the holder of its client's previous ticket, which it must not pass. */
+  readonly waitedMs?: number | undefined;
+  readonly behind?: string | undefined;
 }
 
 /** In a `change`, each edit begins with the index of its verb as a digit. */
-export const LOCK_VERBS: readonly LockEdit['verb'][] = ['join', 'take', 'renew', 'leave', 'evict'];
+export const LOCK_VERBS: readonly LockEdit['verb'][] = ['join', 'take', 'renew', 'leave', 'evict', 'insert'];
 /** The fixed fields of that `change`: no condition, the effect `line`, no expiry, and the value after it. */
 export const LINE_CHANGE_HEAD = '\x00\x05\x01\x02';
 /** A ticket with a longer value leaves by its id, since it may have been refused for that value. */
@@ -56,12 +62,14 @@ const LEAVING_VALUE_LENGTH_MAX = 256;
  */
 export function encodeLineEdits(edits: readonly LockEdit[]): string {
   let text = '';
-  for (const { verb, ticket } of edits) {
+  for (const { verb, ticket, waitedMs, behind } of edits) {
     const { at, nonce, leaseMs, holder, tag, value } = ticket;
     const leavesWhole = edits.length === 1 && (value?.length ?? 0) <= LEAVING_VALUE_LENGTH_MAX;
     const isBare = verb === 'evict' || (verb === 'leave' && !leavesWhole);
     // Nodes know a line by the order of the first two fields.
-    const sent = JSON.stringify(isBare ? { holder, nonce } : { at, nonce, leaseMs, holder, tag, value });
+    const sent = JSON.stringify(
+      isBare ? { holder, nonce } : { at, nonce, leaseMs, holder, tag, value, waitedMs, behind },
+    );
     text += `${text === '' ? '' : '\n'}${LOCK_VERBS.indexOf(verb)}${sent}`;
   }
   return text;

@@ -42,31 +42,47 @@ export function editLoneTicket(value: Span | undefined, edits: Span): Span | und
 }
 
 /** The value after the edits, which is empty if no ticket is left. `unmet` if they change nothing. */
-export function editLine(value: Span | undefined, edits: Span): Span | 'unmet' | 'wrong-type' | 'bad-edit' {
+export function editLine(
+  value: Span | undefined,
+  edits: Span,
+  wallMs: number,
+): Span | 'unmet' | 'wrong-type' | 'bad-edit' {
   const decoded = decodeEdits(edits);
   if (decoded === undefined) return 'bad-edit';
   const line = value === undefined ? [] : decodeLockLine(value.subarray());
   if (line === undefined) return 'wrong-type';
   const tickets = new Map(line.map((ticket) => [ticket.holder, ticket]));
   let isChanged = false;
-  for (const edit of decoded) isChanged = applyEdit(tickets, edit) || isChanged;
+  for (const edit of decoded) isChanged = applyEdit(tickets, edit, wallMs) || isChanged;
   if (!isChanged) return 'unmet';
   return new Span().pointToWholeArray(Buffer.from(textOfLine([...tickets.values()])));
 }
 
 /** Returns whether it has changed the tickets, whose order is that of the line. */
-function applyEdit(tickets: Map<string, LockTicket>, { verb, ticket }: LockEdit): boolean {
+function applyEdit(tickets: Map<string, LockTicket>, edit: LockEdit, wallMs: number): boolean {
+  const { verb, ticket } = edit;
   const known = tickets.get(ticket.holder);
   if (verb === 'leave' || (verb === 'evict' && known?.nonce === ticket.nonce)) return tickets.delete(ticket.holder);
+  if (verb === 'insert' && known === undefined) return insert(tickets, edit, wallMs);
   const isStored = known === undefined ? verb === 'join' || (verb === 'take' && tickets.size === 0) : verb === 'renew';
-  if (isStored) tickets.set(ticket.holder, ticket);
+  if (isStored) tickets.set(ticket.holder, { ...ticket, since: known?.since ?? Math.floor(wallMs) });
   return isStored;
+}
+
+/** Puts a ticket behind all that arrived before it. It never passes the first, whose client may hold the lock. */
+function insert(tickets: Map<string, LockTicket>, { ticket, waitedMs = 0, behind }: LockEdit, wallMs: number): true {
+  const since = Math.floor(wallMs) - waitedMs;
+  const line = [...tickets.values()];
+  const last = line.findLastIndex((one, at) => at === 0 || one.holder === behind || (one.since ?? 0) <= since);
+  tickets.clear();
+  for (const one of line.toSpliced(last + 1, 0, { ...ticket, since })) tickets.set(one.holder, one);
+  return true;
 }
 
 function textOfLine([first, ...waiters]: readonly LockTicket[]): string {
   if (first === undefined) return '';
   const { at, nonce, ...rest } = first;
-  return JSON.stringify({ at, nonce, ...rest, waiters: waiters.length === 0 ? undefined : waiters });
+  return JSON.stringify({ at, nonce, ...rest, since: undefined, waiters: waiters.length === 0 ? undefined : waiters });
 }
 
 /** Undefined if they are malformed. */
@@ -75,19 +91,19 @@ function decodeEdits({ bytes, start, length }: Span): LockEdit[] | undefined {
     .toString()
     .split('\n');
   try {
-    const edits = lines.map((line) => ({
-      verb: LOCK_VERBS[line.charCodeAt(0) - ZERO],
-      ticket: JSON.parse(line.slice(1)),
-    }));
+    const edits = lines.map((line) => {
+      const { waitedMs, behind, ...ticket } = JSON.parse(line.slice(1));
+      return { verb: LOCK_VERBS[line.charCodeAt(0) - ZERO], ticket, waitedMs, behind };
+    });
     return edits.every(isEdit) ? edits : undefined;
   } catch {
     return undefined;
   }
 }
 
-function isEdit({ verb, ticket }: LockEdit): boolean {
+function isEdit({ verb, ticket, waitedMs = 0 }: LockEdit): boolean {
   if (verb === 'leave' || verb === 'evict') return typeof ticket.holder === 'string';
-  return verb !== undefined && isLockTicket(ticket);
+  return verb !== undefined && isLockTicket(ticket) && Number.isSafeInteger(waitedMs) && waitedMs >= 0;
 }
 
 /** Tells the listener the verb and the holder of each edit, without parsing its ticket. Hot path. */

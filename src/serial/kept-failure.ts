@@ -97,7 +97,7 @@ export function recomputeFailure(draft: ProposalDraft, operation: SerialOperatio
   const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointToSame(draft.value)];
   let kind: ResultKind = 'overflow';
   if (changesLine(operation)) {
-    const line = head.isCollection ? 'wrong-type' : editLine(draft.hasValue ? draft.value : undefined, change.value);
+    const line = head.isCollection ? 'wrong-type' : editLine(draft.hasValue ? draft.value : undefined, change.value, 0);
     kind = typeof line === 'string' ? line : 'applied';
   } else if (task === 'change') kind = applyChangeInPlace(triedHead, triedValue, change, valueBytesMax);
   const ifApplicable = draft.holdsSpace ? 'holds-space' : 'cancelled';

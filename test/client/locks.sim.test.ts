@@ -1,6 +1,7 @@
 import type { Client, Lock } from '@memdb/client';
 import { breakLock, sendCommands } from '@memdb/client/tools';
 import test from 'ava';
+import { metricSum } from '../harness/simulator/world/sim-anti-entropy.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { all, clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 
@@ -62,6 +63,45 @@ test('waiters for a lock send no polls, and get it in order within a few round t
     t.is(clients[0].stats.operations, before);
     t.true((await msOf(cluster, Promise.all([held.release(), ...turns]))) < 8 * 30);
     t.deepEqual(order, [0, 1, 2, 3, 4, 5, 6, 7]);
+  }));
+
+test('the bytes that a lock logs grow with its waiters, not with their square', (t) =>
+  withClient({}, async (db, cluster) => {
+    const loggedBytes = (): number => metricSum(cluster, 'log_written_bytes_total');
+    const bytesFor = async (waiters: number): Promise<number> => {
+      const before = loggedBytes();
+      await Promise.all(Array.from({ length: waiters }, async () => (await db.lock('a')).release()));
+      return loggedBytes() - before;
+    };
+    const [few, many] = [await bytesFor(30), await bytesFor(300)];
+    t.true(many < 15 * few, `${few} and ${many} bytes`);
+  }));
+
+test('waiters that their clients hold back keep the places of their arrival, whatever the clocks show', (t) =>
+  withClient({}, async (db, cluster) => {
+    const clients = await clientsOn(cluster, 3);
+    cluster.world.jumpWallClock('c0', 3_600_000);
+    cluster.world.jumpWallClock('c1', -3_600_000);
+    const held = await db.lock('a');
+    const order: number[] = [];
+    const turns: Promise<void>[] = [];
+    const quitters: Promise<string>[] = [];
+    for (const [at, count] of [12, 12, 1, 5, 5, 1, 2, 2, 1].entries()) {
+      const client = clients[at % 3];
+      for (let left = count; left > 0; left--) {
+        const place = turns.length;
+        const takeTurn = (lock: Lock): Promise<void> => {
+          order.push(place);
+          return lock.release();
+        };
+        turns.push(client.lock('a').then(takeTurn));
+      }
+      if (at === 0) quitters.push(failureOf(client.lock('a', { timeoutMs: 100 })));
+      await pass(cluster, 50);
+    }
+    t.regex(await quitters[0], /^timeout not-applied/);
+    await Promise.all([held.release(), ...turns]);
+    t.deepEqual(order, [...turns.keys()]);
   }));
 
 test('contenders for a lock get equal turns, and none fails when its proposer is killed', (t) =>

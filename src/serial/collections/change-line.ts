@@ -32,7 +32,7 @@ export function changeLine(draft: ProposalDraft, operation: SerialOperation, lim
   if (line === undefined) {
     if (limits.isTurnOver) return 'later';
     limits.pages.work.spent += FUEL_PER_BYTE * ((value?.length ?? 0) + change.value.length);
-    line = editLine(value, change.value);
+    line = editLine(value, change.value, times.turn.beginMs);
   }
   result.kind =
     typeof line === 'string'

@@ -22,6 +22,14 @@ export const LOCK_MUTANTS: readonly Mutant[] = [
     replace: "|| task === 'execute')",
   },
   {
+    name: 'inserted-ticket-passes-holder',
+    why: 'A waiter that was held back is put first in the line.',
+    workload: 'locks',
+    file: 'dist/src/model/edit-line.js',
+    find: 'line.toSpliced(last + 1, 0,',
+    replace: 'line.toSpliced(0, 0,',
+  },
+  {
     name: 'lone-ticket-replaces-line',
     why: 'A ticket that leaves takes the whole line with it.',
     workload: 'locks',

@@ -7,13 +7,18 @@ import { libraryClient } from '../../harness/simulator/actors/connections.js';
 import type { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
 
 const LEASE_MS = 1000;
+/** A client would hold further waiters back. */
+const TICKETS_OF_CLIENT = 8;
 const PROMPT = { hasUsualFuel: true };
 
 /** Starts a program that has so many calls for the lock `a` under way. One whose name says so is of release 0.5.0. */
 async function queue(cluster: SimCluster, name: string, calls: number, leaseMs = LEASE_MS): Promise<void> {
   const ports = cluster.world.createPorts(name);
-  const db = libraryClient(cluster, name.startsWith('older') ? withUntaggedTickets(ports) : ports, {});
-  void Promise.allSettled(Array.from({ length: calls }, () => db.election('a', { leaseMs }).campaign(name)));
+  for (let left = calls; left > 0; left -= TICKETS_OF_CLIENT) {
+    const db = libraryClient(cluster, name.startsWith('older') ? withUntaggedTickets(ports) : ports, {});
+    const length = Math.min(left, TICKETS_OF_CLIENT);
+    void Promise.allSettled(Array.from({ length }, () => db.election('a', { leaseMs }).campaign(name)));
+  }
   await pass(cluster, 100);
 }
 

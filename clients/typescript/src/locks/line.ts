@@ -60,7 +60,7 @@ export class Line implements Joiner {
     this.#key = key;
     this.#onIdle = onIdle;
     this.#alarm = new Alarm(ports.timers);
-    this.#plan = new Plan(this.view, 0);
+    this.#plan = new Plan(this.view, 0, false);
   }
 
   add(party: Party): void {
@@ -100,7 +100,7 @@ export class Line implements Joiner {
   }
 
   #makePlan(): Plan {
-    this.#plan = new Plan(this.view, this.#ports.clock.monotonicMs());
+    this.#plan = new Plan(this.view, this.#ports.clock.monotonicMs(), this.#calls.can.insertsTickets);
     for (const party of this.#parties) party.review(this.#plan);
     return this.#plan;
   }
@@ -217,9 +217,9 @@ export function limitOfRequest(calls: Calls, leaseMs: number): { readonly timeou
 }
 
 function joins({ edit }: Wish): boolean {
-  return edit?.verb === 'join';
+  return edit?.verb === 'join' || edit?.verb === 'insert';
 }
 
-function addsTicket({ edit }: Wish): boolean {
-  return edit?.verb === 'join' || edit?.verb === 'take';
+function addsTicket(wish: Wish): boolean {
+  return joins(wish) || wish.edit?.verb === 'take';
 }

@@ -4,6 +4,9 @@ import { type LineView, lapseMsOf } from './line-view.js';
 import type { Edit, Ticket } from './tickets.js';
 import type { WaiterReports } from './waiter-reports.js';
 
+/** Each change of a line rewrites all its tickets. So a client has at most this many waiters in it, and holds further ones back. */
+const WAITERS_IN_LINE_MAX = 8;
+
 /** A call of this client that concerns a lock: it waits, holds, leaves or observes. */
 export interface Party {
   /** Acts on what the view shows now, and tells the plan what it needs. It is called after every event. */
@@ -48,12 +51,21 @@ export class Plan {
   distance: number = Number.POSITIVE_INFINITY;
   wakeMs: number = Number.POSITIVE_INFINITY;
   shortestLeaseMs: number = Number.POSITIVE_INFINITY;
+  /** The tickets of the waiters that are in the line or on their way, in the order of their calls. */
+  readonly queued: Ticket[] = [];
   readonly #view: LineView;
+  readonly #mayHoldBack: boolean;
   #evicts = false;
 
-  constructor(view: LineView, nowMs: number) {
+  constructor(view: LineView, nowMs: number, mayHoldBack: boolean) {
     this.#view = view;
     this.nowMs = nowMs;
+    this.#mayHoldBack = mayHoldBack;
+  }
+
+  /** Whether a further waiter stays out of the line for now. */
+  get holdsBack(): boolean {
+    return this.#mayHoldBack && this.queued.length >= WAITERS_IN_LINE_MAX;
   }
 
   send(party: Party, edit: Edit | undefined, done: () => void): void {

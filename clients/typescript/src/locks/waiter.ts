@@ -27,8 +27,10 @@ export class Waiter implements Party {
   readonly #patience: Patience;
   readonly #signs: SignsOfLife;
   #lease: Lease;
-  /** `outside`: the line was not empty when it tried to take the lock. */
-  #state: 'new' | 'inside' | 'outside' | 'ended' = 'new';
+  /** `held-back`: its client has enough waiters in the line. `outside`: the line was not empty when it tried to take the lock. */
+  #state: 'new' | 'held-back' | 'inside' | 'outside' | 'ended' = 'new';
+  /** When it would have joined the line, if it was held back. */
+  #arrivalMs: number | undefined;
   /** Whether the edit that brings its ticket into the line is in flight. */
   #isEntering = false;
   /** Whether such an edit has taken effect, or has ended with an unknown outcome. */
@@ -83,7 +85,7 @@ export class Waiter implements Party {
     const { view } = this.#host;
     const place = view.placeOf(this.#lease.ticket);
     if (this.#patience.runsOut(plan)) return;
-    if (this.#claim.queues) this.#host.reports.add(this);
+    if (this.#claim.queues && !this.#queues(plan)) return;
     if (this.#state === 'inside' && (place === undefined || plan.isDue(this.#turnEndMs))) this.#beginAnew();
     if (this.#state === 'outside' && view.first === undefined) this.#beginAnew();
     if (this.#state === 'new') this.#enter(plan);
@@ -111,9 +113,26 @@ export class Waiter implements Party {
     this.#mayHaveEntered ||= mayHaveEffect;
   }
 
+  /** Returns false while it is held back. */
+  #queues(plan: Plan): boolean {
+    if (plan.holdsBack && !this.#isEntering && !this.#mayHaveEntered) {
+      this.#state = 'held-back';
+      this.#arrivalMs ??= plan.nowMs;
+      return false;
+    }
+    if (this.#state === 'held-back') this.#beginAnew(this.#arrivalMs);
+    plan.queued.push(this.ticket);
+    this.#host.reports.add(this);
+    return true;
+  }
+
   #enter(plan: Plan): void {
     const { edit, done } = this.entry;
-    plan.send(this, edit, done);
+    if (this.#arrivalMs === undefined) plan.send(this, edit, done);
+    else {
+      const waitedMs = Math.floor(plan.nowMs - this.#arrivalMs);
+      plan.send(this, { verb: 'insert', ticket: edit.ticket, waitedMs, behind: plan.queued.at(-2)?.holder }, done);
+    }
   }
 
   #takeTurn(plan: Plan): void {
@@ -128,7 +147,8 @@ export class Waiter implements Party {
     lease.renew(plan, this, (extend) => void extend());
   }
 
-  #beginAnew(): void {
+  #beginAnew(arrivalMs?: number): void {
+    this.#arrivalMs = arrivalMs;
     if (this.#host.view.placeOf(this.#lease.ticket) !== undefined) void this.#host.leave(this.#lease.ticket);
     this.#lease = new Lease(this.#host, this.#claim.leaseMs, this.#claim.value);
     this.#state = 'new';

@@ -8,7 +8,7 @@ final class LockPlan {
   /** {@code done} runs when the line's view shows the outcome of the edit. */
   record Wish(LockLine.Party party, LockRequests.Edit edit, Runnable done) {
     boolean joins() {
-      return edit.verb() == LockRequests.Verb.JOIN;
+      return edit.verb() == LockRequests.Verb.JOIN || edit.verb() == LockRequests.Verb.INSERT;
     }
 
     boolean addsTicket() {
@@ -32,6 +32,13 @@ final class LockPlan {
 
   void send(LockLine.Party party, LockRequests.Verb verb, LockTicket ticket, Runnable done) {
     wishes.add(new Wish(party, new LockRequests.Edit(verb, ticket), done));
+  }
+
+  /** Sends the ticket that was reported last, of a waiter that would have joined the line at {@code arrivalMs}. */
+  void insert(LockLine.Party party, LockTicket ticket, double arrivalMs, Runnable done) {
+    String behind = reported.size() < 2 ? null : reported.get(reported.size() - 2);
+    long waitedMs = (long) (nowMs - arrivalMs);
+    wishes.add(new Wish(party, new LockRequests.Edit(LockRequests.Verb.INSERT, ticket, waitedMs, behind), done));
   }
 
   /** Keeps requests short enough, and reports frequent enough, for the lease of this ticket. */

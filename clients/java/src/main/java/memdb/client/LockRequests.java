@@ -15,9 +15,14 @@ final class LockRequests {
   private static final String CHANGE_HEAD = "\0\5\1\2";
 
   /** In a change, each is its ordinal. */
-  enum Verb { JOIN, TAKE, RENEW, LEAVE, EVICT }
+  enum Verb { JOIN, TAKE, RENEW, LEAVE, EVICT, INSERT }
 
-  record Edit(Verb verb, LockTicket ticket) {}
+  /** An insert says how long its waiter was held back, and names the client's previous ticket, if any, which it must not pass. */
+  record Edit(Verb verb, LockTicket ticket, long waitedMs, String behind) {
+    Edit(Verb verb, LockTicket ticket) {
+      this(verb, ticket, 0, null);
+    }
+  }
 
   /** One version of a lock's key. {@code first} is null if the line is empty. {@code counter} is its stamp's. */
   record View(LockTicket first, Set<String> holders, long counter) {}
@@ -68,7 +73,9 @@ final class LockRequests {
     }
     return "{\"at\":" + ticket.atMs() + ",\"nonce\":\"" + ticket.nonce() + "\",\"leaseMs\":" + ticket.leaseMs()
         + ",\"holder\":\"" + ticket.holder() + "\",\"tag\":" + tag
-        + (ticket.value() == null ? "" : ",\"value\":\"" + ticket.value() + "\"") + "}";
+        + (ticket.value() == null ? "" : ",\"value\":\"" + ticket.value() + "\"")
+        + (edit.verb() == Verb.INSERT ? ",\"waitedMs\":" + edit.waitedMs() : "")
+        + (edit.behind() == null ? "" : ",\"behind\":\"" + edit.behind() + "\"") + "}";
   }
 
   private static Optional<View> view(byte[] value, long counter) {

@@ -6,6 +6,8 @@ import java.util.function.Function;
 final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   private static final long LEASE_MS_DEFAULT = 10_000;
   private static final double NEVER = Double.POSITIVE_INFINITY;
+  /** Each change of a line rewrites all its tickets. So a client has at most this many waiters in it, and holds further ones back. */
+  private static final int WAITERS_IN_LINE_MAX = 8;
 
   private final byte[] key;
   /** Whether it joins the line. If not, it ends without a lock when another holder seems to live. */
@@ -23,6 +25,9 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
   /** Whether such an edit has taken effect, or has ended with an unknown outcome. */
   private boolean mayHaveEntered;
   private double startMs;
+  private boolean isHeldBack;
+  /** Whether its ticket belongs at the place of {@code startMs}, since it was held back. */
+  private boolean inserts;
   /** When it gives up a turn whose renewals get no timely answer. They would keep the others waiting for ever. */
   private double turnEndMs;
   /** The first ticket, if that seemed dead. */
@@ -60,6 +65,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
       giveUp(Failures.at(null, ErrorCode.TIMEOUT, "The lock was not granted within " + timeoutMs + " ms.", lastError));
       return;
     }
+    if (queues && staysBack(plan)) return;
     LockTicket first = line.view.first();
     if (isAnswered && (queues ? !line.view.holders().contains(ticket.holder()) : first == null)) drawTicket();
     if (plan.isDue(turnEndMs)) {
@@ -69,7 +75,8 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     plan.hurryFor(ticket);
     if (queues) plan.reported.add(ticket.holder());
     LockRequests.Verb enter = queues ? LockRequests.Verb.JOIN : LockRequests.Verb.TAKE;
-    if (!isAnswered) plan.send(this, enter, ticket, this::onEntryAnswered);
+    if (!isAnswered && inserts) plan.insert(this, ticket, startMs, this::onEntryAnswered);
+    else if (!isAnswered) plan.send(this, enter, ticket, this::onEntryAnswered);
     else if (ticket.hasHolderOf(first)) takeTurn(plan);
     else if (queues || seemsDead(first)) plan.watchers.add(this);
     else finish(null);
@@ -92,6 +99,17 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     if (isFinal || !queues && nowMs >= failingSinceMs + choices.timeoutMsOr(engine.settings.timeoutMs())) giveUp(error);
   }
 
+  private boolean staysBack(LockPlan plan) {
+    boolean wasHeldBack = isHeldBack;
+    isHeldBack = plan.reported.size() >= WAITERS_IN_LINE_MAX && engine.format >= Wire.FORMAT_OF_INSERTS
+        && !isEntering && !mayHaveEntered;
+    if (wasHeldBack && !isHeldBack) {
+      drawTicket();
+      inserts = true;
+    }
+    return isHeldBack;
+  }
+
   private void onEntryAnswered() {
     isAnswered = true;
     isEntering = false;
@@ -102,6 +120,7 @@ final class LockWaiter<T> extends Call<T> implements LockLine.Party {
     ticket = LockTicket.create(engine, choices.leaseMs == 0 ? LEASE_MS_DEFAULT : choices.leaseMs);
     fromMs = engine.loop.realMs();
     isAnswered = false;
+    inserts = false;
     turnEndMs = NEVER;
   }
 

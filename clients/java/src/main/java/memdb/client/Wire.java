@@ -76,6 +76,8 @@ final class Wire {
   static final int FORMAT_OLDEST = 9;
   /** From this one on, spaces have changes, guards of ranges, pins, indexes and jobs. */
   static final int FORMAT_OF_MARKS = 10;
+  /** From this one on, the line of a lock takes the edit "insert". */
+  static final int FORMAT_OF_INSERTS = 10;
   /** The newest one that it knows. It states that as its highest version in the handshake. */
   static final int FORMAT_HIGHEST = 10;
   /** The body of a ping that is a probe. */

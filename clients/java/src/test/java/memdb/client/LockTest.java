@@ -130,6 +130,23 @@ class LockTest extends WithFakeNodes {
     edit("join");
   }
 
+  @Test
+  void aNinthWaiterIsHeldBackAndThenInsertedBehindTheEighth() {
+    connect(1);
+    take().closeAsync();
+    FakeNode.Asked leave = edit("leave");
+    List<CompletableFuture<FencedLock>> calls = Stream.generate(() -> async.lock("k")).limit(10).toList();
+    pass(20);
+    grant(leave);
+    FakeNode.Asked joins = next(Wire.CHANGE);
+    List<String> tickets = Arguments.text(joins.body()).lines().map(edit -> edit.substring(edit.indexOf("{\"at"))).toList();
+    assertEquals(8, tickets.size());
+    answer(joins, tickets.get(0).replace("}", ",\"waiters\":[" + String.join(",", tickets.subList(1, 8)) + "]}"));
+    Checks.result(calls.get(0));
+    String eighth = tickets.get(7).replaceFirst(".*\"holder\":(\"\\w+\").*", "$1");
+    assertTrue(ticketOf(edit("insert")).endsWith(",\"waitedMs\":20,\"behind\":" + eighth + "}"));
+  }
+
   private FencedLock take() {
     CompletableFuture<FencedLock> waiting = async.lock("k", LEASE);
     grant(edit("join"));
