@@ -139,14 +139,22 @@ export class BatchReads extends QuorumReads<Comparison> {
 
   /**
    * Asks just enough replicas whether they have accepted the same ballot as this node's record of a serial key. If so, that record
-   * is the key's decided state. The listener is told once, with this `number`, and perhaps at once.
+   * is the key's decided state. The listener is told once, with this `number`, and perhaps at once. With `takesOpening` the caller
+   * knows that the record is decided if it is an opening.
    */
-  confirm(hash: number, key: Span, deadlineMs: number, listener: ConfirmationListener, number: number): void {
+  confirm(
+    hash: number,
+    key: Span,
+    deadlineMs: number,
+    listener: ConfirmationListener,
+    number: number,
+    takesOpening = false,
+  ): void {
     const { sets, replica } = this.#options;
     const set = sets.ofHash(hash);
     const isAlone = set.majority === 1 && set.nextMajority === 0;
     const mayCount = isAlone ? set.coordinates : set.selfIndex !== -1 && this.#mayCompare(key.length);
-    const version = mayCount ? replica.vouchedVersion(hash, key.view, key.start, key.length) : undefined;
+    const version = mayCount ? replica.vouchedVersion(hash, key.view, key.start, key.length, takesOpening) : undefined;
     if (version === undefined || isAlone) listener.onConfirmation(number, version !== undefined);
     else {
       const comparison = this.#unsentFor(set, hash, key.length);

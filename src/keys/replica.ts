@@ -170,9 +170,16 @@ export class Replica {
 
   /**
    * This node's version of a key, if it counts towards the majority of a read at once: it is durable, and neither a write that may
-   * still be withdrawn, nor a serial state without a firm vote. Hot path.
+   * still be withdrawn, nor a serial state without a vote. An opening counts only with `takesOpening`, for a reader that knows
+   * it to be decided. Hot path.
    */
-  vouchedVersion(hash: number, view: DataView, keyStart: number, keyLength: number): HeldVersion | undefined {
+  vouchedVersion(
+    hash: number,
+    view: DataView,
+    keyStart: number,
+    keyLength: number,
+    takesOpening = false,
+  ): HeldVersion | undefined {
     const store = this.#store;
     const has = store.lookup(hash, view, keyStart, keyLength);
     const { serial, head, kind, counter, node, lsn, durable } = store.found;
@@ -182,7 +189,7 @@ export class Replica {
     version.lsn = has ? lsn : 0;
     if (!has) version.held = HELD_NOTHING;
     else if (serial) {
-      if (!head.isVote || !isFirm(head) || lsn > store.syncedLsn) return undefined;
+      if (!head.isVote || !(takesOpening || isFirm(head)) || lsn > store.syncedLsn) return undefined;
       version.held = HELD_SERIAL;
     } else if (!durable || this.ownVersions.isUnconfirmed(counter, node, hash)) return undefined;
     else version.held = kind === RecordKind.tombstone ? HELD_TOMBSTONE : 0;
@@ -200,7 +207,8 @@ export class Replica {
       const keyStart = item + VERSION_HEADER_BYTES;
       const keyLength = view.getUint16(item + 2, true);
       const hash = keyHash(bytes, view, keyStart, keyLength, this.#hashSeed);
-      const own = this.vouchedVersion(hash, view, keyStart, keyLength);
+      // A requester names the ballot of an opening only if it knows that all replicas have taken it.
+      const own = this.vouchedVersion(hash, view, keyStart, keyLength, true);
       const order =
         own !== undefined && own.held === bytes[item]
           ? compareStamps(own.counter, own.node, readCounter(view, item + 4), view.getUint16(item + 12, true))

@@ -49,7 +49,7 @@ test('the keys that one turn reads are confirmed in one request, and each for it
     };
     const before = metricSum(cluster, 'serial_rounds_total');
     t.deepEqual(await readAll(), Array(20).fill('old'));
-    t.deepEqual(answers, [[0, ...Array(19).fill(1)]]);
+    t.deepEqual(answers, [[0, ...Array(19).fill(1)], [0]], 'its driver tries once more');
     t.is(metricSum(cluster, 'serial_rounds_total') - before, 1, 'only that key asks the acceptors for their states');
   }));
 
@@ -65,6 +65,8 @@ test('a confirmation does not count for an undecided record that has replaced th
   const { batchReads: reads, serial } = replication ?? t.fail();
   const state = store?.serial.read(Namespace.key, hash, view, 0, bytes.length) ?? t.fail();
   const rival = { counter: state.promised.counter + 10, node: 2, generation: 1 };
+  // The driver reads only after the confirmation.
+  serial.coordinator.held.take = () => false;
   const confirm = reads.confirm.bind(reads);
   reads.confirm = (...request) => {
     confirm(...request);

@@ -1,4 +1,5 @@
 import { databaseAt } from '@memdb/protocol';
+import type { Replica } from '../../keys/replica.js';
 import type { ReplyError } from '../../requests/replies.js';
 import { DATABASE_FULL } from '../../requests/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../coordinator.js';
@@ -6,20 +7,31 @@ import type { SerialOperation } from '../operation.js';
 import type { RoundDriver } from '../round-driver.js';
 import type { ProposalCommandRunner } from './commands.js';
 import { GatheredRounds } from './gathered-rounds.js';
+import { HeldReads } from './held-reads.js';
 import { RoundlessReads } from './roundless-reads.js';
 
 const DATABASE_STAYS_FULL = { ...DATABASE_FULL, isLasting: true };
 const NO_HOLDERS = { holders: [] };
 
-/** A coordinator that gathers the frames of atomic databases, answers their reads without a round, and shares each turn among commands. Hot path. */
+/** A coordinator that gathers the frames of atomic databases, answers reads without a driver where it can, and shares each turn among commands. Hot path. */
 export class CollectionCoordinator extends SerialCoordinator {
-  declare readonly options: SerialCoordinatorOptions & { readonly commands: ProposalCommandRunner };
+  declare readonly options: SerialCoordinatorOptions & {
+    readonly commands: ProposalCommandRunner;
+    readonly replica: Replica;
+  };
   readonly roundless: RoundlessReads = new RoundlessReads(this);
+  readonly held: HeldReads = new HeldReads(this);
   readonly #gathered: GatheredRounds = new GatheredRounds(this);
 
   override add(operation: SerialOperation): void {
-    if (operation.task === 'query' && this.roundless.take(operation)) this.pending++;
-    else this.#addToDriver(operation);
+    const { isWrite, task, target, hash } = operation;
+    if (!isWrite && target !== undefined) {
+      this.pending++;
+      if ((task === 'query' && this.roundless.take(operation)) || this.held.take(operation)) return;
+      this.pending--;
+      this.held.giveUp(target.session, hash);
+    }
+    this.#addToDriver(operation);
   }
 
   #addToDriver(operation: SerialOperation): void {
@@ -54,7 +66,8 @@ export class CollectionCoordinator extends SerialCoordinator {
   }
 
   override isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
-    return (reads && this.roundless.has(session, hash)) || super.isInFlight(session, hash, reads, writes);
+    const isRead = reads && (this.held.has(session, hash) || this.roundless.has(session, hash));
+    return isRead || super.isInFlight(session, hash, reads, writes);
   }
 
   protected override startAttempt(driver: RoundDriver): boolean {
@@ -74,6 +87,7 @@ export class CollectionCoordinator extends SerialCoordinator {
 
   override failAllOperations(why: ReplyError): void {
     this.roundless.giveUpAll();
+    this.held.giveUpAll();
     super.failAllOperations(why);
   }
 

@@ -40,6 +40,8 @@ const SWEEP_MS = 1000;
  * (docs/design/changes.md#pins). Those pages count against no application, so a node that is short of memory ends pins.
  */
 export class SpacePins {
+  /** The id of the last pin that was made. */
+  newestId: number | undefined = undefined;
   readonly #options: SpacePinsOptions;
   readonly #pins: Map<number, Pin> = new Map();
   readonly #counts: Map<string, number> = new Map();
@@ -69,6 +71,7 @@ export class SpacePins {
     store.erasure.readers.add(pin);
     this.#counts.set(owner, count + 1);
     this.#pins.set(id, pin);
+    this.newestId = id;
     return id;
   }
 

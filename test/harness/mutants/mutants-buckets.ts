@@ -56,7 +56,7 @@ export const BUCKET_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: 'dist/src/serial/proposer.js',
-        find: 'this.#isFoundRecordOwnProposal() && ballots.isNextBallotPromised(hash, found.lsn)',
+        find: 'this.hasDecidedFoundRecord(hash)',
         replace: 'found.head.promisedNode === this.#options.self',
       },
       {

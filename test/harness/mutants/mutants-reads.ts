@@ -1,6 +1,8 @@
 import type { Mutant } from './mutants.js';
 
 const QUORUM_REQUESTS = 'dist/src/replicas/quorum-requests.js';
+const HELD_READS = 'dist/src/serial/collections/held-reads.js';
+const HELD_READS_TEST = 'test/serial/collections/held-reads.sim.test.ts';
 const READS = 'dist/src/replicas/quorum-reads.js';
 
 /** Planted in the read path. */
@@ -97,6 +99,46 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/serial/serial-reads.js',
     find: '|| found.lsn !== this.#lsn',
     replace: '',
+  },
+  {
+    name: 'held-read-unconfirmed',
+    why: 'A read that was evaluated on arrival is answered although the other replicas have accepted a later ballot.',
+    workload: 'serial',
+    file: HELD_READS,
+    find: 'if (isConfirmed && oldestOf',
+    replace: 'if (oldestOf',
+  },
+  {
+    name: 'held-read-passes-a-write',
+    why: 'A read is evaluated on arrival although an earlier write of its connection waits for a round.',
+    workload: 'pipelines',
+    file: HELD_READS,
+    find: '&& coordinator.roundDriverOf(operation) === undefined',
+    replace: '',
+  },
+  {
+    name: 'held-read-passes-a-read',
+    why: 'A held read is answered before an earlier one of its connection, which then sees a later state.',
+    test: HELD_READS_TEST,
+    file: HELD_READS,
+    find: '&& oldestOf(read, session, hash) === read',
+    replace: '',
+  },
+  {
+    name: 'held-read-sees-a-later-write',
+    why: 'A write begins while an earlier read of its connection is held, and that read is then repeated.',
+    test: HELD_READS_TEST,
+    file: 'dist/src/serial/collections/collection-coordinator.js',
+    find: 'this.held.has(session, hash) ||',
+    replace: '',
+  },
+  {
+    name: 'undecided-opening-confirmed',
+    why: 'A replica reads an opening that a majority confirms, without knowing that all replicas have taken it.',
+    test: HELD_READS_TEST,
+    file: HELD_READS,
+    find: '!this.#coordinator.proposer.hasDecidedFoundRecord(hash)',
+    replace: 'false',
   },
   {
     name: 'batch-read-without-agreement',
