@@ -44,7 +44,6 @@ export class Calls {
   #isClosed = false;
   /** One controller for each long poll in flight, so that `close` can end them. */
   readonly #longPolls: Set<AbortController> = new Set();
-  #starting: Call | undefined = undefined;
 
   constructor(dispatcher: Dispatcher, statistics: Statistics, settings: Settings) {
     this.level = encodeConsistency(settings.consistency);
@@ -243,19 +242,13 @@ export class Calls {
     const refusal = this.#refusalOf(context);
     if (refusal !== undefined)
       return context.name ? failCall(refusal, context.name, context.key) : Promise.reject(refusal);
-    this.#starting = call;
-    const promise = new Promise<Result>(this.#captureResolvers);
-    this.#starting = undefined;
+    const promise = new Promise<Result>((resolve, reject) => {
+      call.resolve = resolve;
+      call.reject = reject;
+    });
     this.#dispatcher.start(call);
     return promise;
   }
-
-  /** A promise executor shared by all calls, to avoid a closure for each. */
-  readonly #captureResolvers = (resolve: (value: never) => void, reject: (error: MemDbError) => void): void => {
-    const call = this.#starting as Call;
-    call.resolve = resolve;
-    call.reject = reject;
-  };
 
   #refusalOf({ parent, signal }: CallContext): MemDbError | undefined {
     if (this.#isClosed && (parent as Reservation | undefined)?.isReleased !== false) return closedError();

@@ -196,7 +196,7 @@ export class OpenCalls {
     if (!call.isInternal) this.#context.statistics.succeeded++;
     if (value instanceof Error) this.#keepPlaces(call);
     this.#end(call, undefined);
-    if (call.isInternal) this.tasks.push(() => call.resolve(value as never, call));
+    if (call.isInternal) this.tasks.push(call.resolve.bind(call, value as never, call));
     else if (value instanceof Error) reject(call, value as MemDbError);
     else call.resolve(value as never, call);
   }

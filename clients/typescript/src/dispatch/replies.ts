@@ -26,7 +26,7 @@ import { readText } from '../request/text.js';
 const QUORUM_STAMP_OFFSET = 4;
 
 /** The reply for one key of a batch: an error, or in `bytes` the value as text or bytes, as the caller asked. */
-interface KeyReply {
+export interface KeyReply {
   readonly kind: string;
   readonly bytes?: unknown;
   readonly stamp?: ReadVersion;

@@ -37,7 +37,7 @@ export class Sender {
   readonly #turn: Turn;
   readonly #maxQueued: number;
   /** The frames of one batch that may get further keys. Until one is sent, its `sentBytes` are those of its items. */
-  readonly #frames: Map<Link, Attempt> = new Map();
+  #frames: Attempt[] = [];
   #batch: unknown = undefined;
 
   constructor(calls: OpenCalls, turn: Turn, clock: Clock, maxQueued: number, pump: (link: Link) => void) {
@@ -60,7 +60,9 @@ export class Sender {
       this.#sendOrQueue(own(new Attempt(call, link), call), link);
       return;
     }
-    let attempt = this.#frames.get(link);
+    let at = 0;
+    while (at < this.#frames.length && this.#frames[at]?.link !== link) at++;
+    let attempt = this.#frames[at];
     if (attempt !== undefined && (attempt.sentBytes + bytes > BODY_BYTES_MAX || attempt.owners === BATCH_ITEMS_MAX)) {
       this.#sendOrQueue(attempt, link);
       attempt = undefined;
@@ -68,7 +70,7 @@ export class Sender {
     if (attempt === undefined) {
       attempt = new Attempt(call, link);
       attempt.frame = [];
-      this.#frames.set(link, attempt);
+      this.#frames[at] = attempt;
       this.#batch = call.context;
     }
     attempt.sentBytes += bytes;
@@ -78,8 +80,8 @@ export class Sender {
   /** Hot path. */
   flushFrames(): void {
     if (this.#batch === undefined) return;
-    for (const [link, attempt] of this.#frames) if (attempt.owners !== 0) this.#sendOrQueue(attempt, link);
-    this.#frames.clear();
+    for (const attempt of this.#frames) if (attempt.owners !== 0) this.#sendOrQueue(attempt, attempt.link as Link);
+    this.#frames = [];
     this.#batch = undefined;
   }
 

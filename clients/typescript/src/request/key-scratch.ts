@@ -1,5 +1,5 @@
 import { TextEncoder } from 'node:util';
-import { counterHash, KEY_BYTES_HARD_MAX, keyHash, Namespace, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
+import { counterSeed, KEY_BYTES_HARD_MAX, keyHash, Namespace, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import type { Key } from '../options.js';
 
 /** Size of the key buffer: the longest key at three bytes per character, the worst case of UTF-8. */
@@ -54,10 +54,10 @@ export class KeyScratch {
     return length;
   }
 
-  /** The hash of a key or counter, which selects its partition. Its name becomes the current key. */
+  /** The hash of a key or counter, which selects its partition. It is signed, which V8 stores without a box. The name becomes the current key. */
   hashOf(key: Key, seed: number, namespace: number = Namespace.key): number {
     const length = Math.min(this.load(key), STORED_KEY_BYTES_MAX);
-    return (namespace === Namespace.counter ? counterHash : keyHash)(this.bytes, this.view, 0, length, seed);
+    return keyHash(this.bytes, this.view, 0, length, namespace === Namespace.counter ? counterSeed(seed) : seed) | 0;
   }
 }
 
