@@ -57,9 +57,18 @@ export function briefCopy(bytes: Uint8Array, start: number, end: number): Uint8A
   return copy;
 }
 
+const { latin1Slice } = Buffer.prototype as unknown as {
+  readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
+};
+
+/** Converts `bytes[start, end)` to a Latin-1 string. Hot path. */
+export function byteTextAt(bytes: Uint8Array, start: number, end: number): string {
+  return start === end ? '' : latin1Slice.call(bytes, start, end);
+}
+
 /** Converts bytes to a Latin-1 string, for use as the key of a `Map`. */
 export function byteText(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+  return byteTextAt(bytes, 0, bytes.length);
 }
 
 /** Converts a Latin-1 string, such as a result of `byteText`, back to bytes. */

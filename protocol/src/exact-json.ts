@@ -3,8 +3,8 @@
  * stored are sliced from the source text instead. All functions here need text that `JSON.parse` has accepted.
  */
 
-/** A double holds every number of up to 15 digits without an exponent. */
-const MAY_BE_INEXACT = /\d[\d.]{15}|\d[eE]/;
+/** A double holds every number of up to 15 digits without an exponent. V8 would take three times as long with `{15}`. */
+const MAY_BE_INEXACT = new RegExp(`\\d${'[\\d.]'.repeat(15)}|\\d[eE]`);
 
 /** A member of an object, or an item of an array. */
 export interface JsonPart {

@@ -1,5 +1,5 @@
 import { BodyReader } from './body-reader.js';
-import { briefBytes, briefCopy, viewOf } from './bytes.js';
+import { briefBytes, briefCopy, byteTextAt, viewOf } from './bytes.js';
 import { CollectionType, listedTypeOf } from './commands.js';
 import { ABOVE_ALL_NAMES, type NameInterval } from './name-range.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
@@ -34,11 +34,18 @@ export interface RangeRequest extends NameInterval {
   readonly delimiter: string;
 }
 
-export interface WireRow {
+/** It is a class, since V8 would make the objects of a literal in its old generation once many pages were open together. */
+export class WireRow {
   readonly kind: number;
   readonly name: Uint8Array;
   /** Empty unless the row is a string, and values were wanted. */
   readonly value: Uint8Array;
+
+  constructor(kind: number, name: Uint8Array, value: Uint8Array) {
+    this.kind = kind;
+    this.name = name;
+    this.value = value;
+  }
 }
 
 export interface WireRangePage {
@@ -72,17 +79,13 @@ export function writeBound(view: DataView, at: number, bound: string): number {
   return at + 4 + length;
 }
 
-const { latin1Slice } = Buffer.prototype as unknown as {
-  readonly latin1Slice: (this: Uint8Array, start: number, end: number) => string;
-};
-
 /** `body` reads `bytes`. Only an upper bound may be `ABOVE_ALL_NAMES`. Throws ProtocolError. Hot path. */
 export function readBound(body: BodyReader, bytes: Uint8Array, field: string, isUpper: boolean): string {
   const length = body.u32(field);
   if (length === NO_BOUND && isUpper) return ABOVE_ALL_NAMES;
   if (length > BOUND_BYTES_MAX) body.fail(`${field} of ${length} bytes`);
   const at = body.skip(length, field);
-  return length === 0 ? '' : latin1Slice.call(bytes, at, at + length);
+  return byteTextAt(bytes, at, at + length);
 }
 
 export function encodeRangeRequest(request: RangeRequest): Uint8Array {
@@ -161,7 +164,7 @@ export function decodeRangePage(bytes: Uint8Array, view: DataView, start: number
     const valueLength = body.u32('length of a value');
     // No range has the root key of an atomic database.
     const kind = (head & 0xff) === CollectionType.database ? CollectionType.space : head & 0xff;
-    rows.push({ kind, name: take(head >>> 16, 'name'), value: take(valueLength, 'value') });
+    rows.push(new WireRow(kind, take(head >>> 16, 'name'), take(valueLength, 'value')));
   }
   const next = (flags & PageFlag.next) === 0 ? undefined : readBound(body, bytes, 'position', true);
   body.finish();

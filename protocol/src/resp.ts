@@ -4,8 +4,8 @@ import { ProtocolError } from './errors.js';
 export type RespValue =
   null | number | bigint | Uint8Array | { readonly status: string } | { readonly error: string } | readonly RespValue[];
 
-const [CR, LF] = [13, 10];
-const [INTEGER, STRING, ARRAY] = Buffer.from(':$*');
+const [CR, LF, O, K] = Buffer.from('\r\nOK');
+const [STATUS, INTEGER, STRING, ARRAY] = Buffer.from('+:$*');
 /** A line of this length has a number that a double holds exactly. */
 const SHORT_LINE_BYTES = 15;
 const LINE_BYTES_MAX: number = 64 * 1024;
@@ -104,15 +104,17 @@ function notResp(offset: number): ProtocolError {
 /** Where the value that `readPlain` has last returned ends. */
 let plainEnd = 0;
 
-/** Reads a short number, a string or nil, or an array of those; undefined for anything else. Hot path. */
+/** Reads `OK`, a short number, a string or nil, or an array of those; undefined for anything else. Hot path. */
 function readPlain(bytes: Uint8Array, start: number, end: number, mayBeArray: boolean): RespValue | undefined {
   const type = bytes[start];
   let lineEnd = start;
   while (lineEnd < start + SHORT_LINE_BYTES && bytes[lineEnd] !== CR) lineEnd++;
-  const isKnown = type === INTEGER || type === STRING || (type === ARRAY && mayBeArray);
+  const isOk = type === STATUS && lineEnd === start + 3 && bytes[start + 1] === O && bytes[start + 2] === K;
+  const isKnown = isOk || type === INTEGER || type === STRING || (type === ARRAY && mayBeArray);
   if (!isKnown || lineEnd + 2 > end || bytes[lineEnd] !== CR || bytes[lineEnd + 1] !== LF) return undefined;
-  const number = integerAt(bytes, start + 1, lineEnd);
   plainEnd = lineEnd + 2;
+  if (isOk) return { status: 'OK' };
+  const number = integerAt(bytes, start + 1, lineEnd);
   if (type === INTEGER) return number;
   if (number < 0) return null;
   if (type === STRING) {

@@ -15,7 +15,7 @@ export type { KeyPart };
  */
 export function keyOf(...parts: readonly (KeyPart | Instant)[]): string {
   if (parts.length === 0) throw badArgument("a key has at least one part, as in keyOf('user', 7).");
-  return parts.map(checkedText).join(SEPARATOR);
+  return parts.length === 1 ? checkedText(parts[0] as KeyPart) : parts.map(checkedText).join(SEPARATOR);
 }
 
 /**

@@ -105,8 +105,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A commit does not check what the transaction has read.',
     workload: 'transactions',
     file: `${CLIENT}/databases/transaction.js`,
-    find: '[this.#reads.guard(), ',
-    replace: '[[], ',
+    find: 'const commands = this.#reads.guard();',
+    replace: 'const commands = [];',
   },
   {
     name: 'transaction-writes-one-by-one',

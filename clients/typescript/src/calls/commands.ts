@@ -30,6 +30,7 @@ import type { Calls } from './calls.js';
 /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
 const COMMANDS_BYTES_MAX: number = VALUE_BYTES_HARD_MAX - 32;
 const RESP_VERSION = 2;
+const STATUS: number = '+'.charCodeAt(0);
 /** In the body of a reply: the number of the commands' replies, and behind that each with its length. */
 const FIRST_REPLY_OFFSET: number = COMMANDS_REPLY_FIXED_BYTES + 4;
 
@@ -133,15 +134,19 @@ export interface StepReply {
   readonly replies: readonly RespValue[];
 }
 
-/** The replies share one copy of their bytes. Hot path. */
+/** The replies share one copy of their bytes, which a status does not need. Hot path. */
 export function readStepReply(bytes: Uint8Array, view: DataView, start: number, end: number): StepReply {
   if (end - start < FIRST_REPLY_OFFSET) throw cutReplyError(start);
-  const own = briefCopy(bytes, start, end);
+  let own: Uint8Array | undefined;
   const replies: RespValue[] = [];
-  for (let at = FIRST_REPLY_OFFSET, left = view.getUint32(start + at - 4, true); left > 0; left--) {
-    const next = at + 4 + (at + 4 > own.length ? 0 : view.getUint32(start + at, true));
-    if (next > own.length) throw cutReplyError(start + at);
-    replies.push(decodeRespAt(own, at + 4, next));
+  for (let at = start + FIRST_REPLY_OFFSET, left = view.getUint32(at - 4, true); left > 0; left--) {
+    const next = at + 4 + (at + 4 > end ? 0 : view.getUint32(at, true));
+    if (next > end) throw cutReplyError(at);
+    if (bytes[at + 4] === STATUS) replies.push(decodeRespAt(bytes, at + 4, next));
+    else {
+      own ??= briefCopy(bytes, start, end);
+      replies.push(decodeRespAt(own, at + 4 - start, next - start));
+    }
     at = next;
   }
   return { stamp: { counter: stampCounter(view, start), node: stampNode(view, start) }, replies };

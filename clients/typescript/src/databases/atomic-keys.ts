@@ -51,7 +51,7 @@ import type { Version } from '../request/quorum-result.js';
 import type { ReadBody } from '../request/request.js';
 import { textOf } from '../request/text.js';
 import { beginCall, nameCalls, runCall } from '../request/tracing.js';
-import { atomicContextOf, atomicValues, BYTES, NOTHING, refusalOf, setCommand } from './atomic-values.js';
+import { AtomicValues, atomicContextOf, BYTES, NOTHING, refusalOf, setCommand } from './atomic-values.js';
 import type { Keyspace } from './database.js';
 import { checkWatchOfKeys, DATABASE_CALLS } from './database.js';
 import { EntryScan, type NameListing } from './entries.js';
@@ -218,7 +218,7 @@ export abstract class AtomicKeys implements Keyspace {
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
     const root = this.#root;
-    return new JsonValues(this, root.client.updates, this.createRanges(), atomicValues(root), new JsonCodec(schema));
+    return new JsonValues(this, root.client.updates, this.createRanges(), new AtomicValues(root), new JsonCodec(schema));
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;

@@ -3,6 +3,7 @@ import { ownKey, ownValue } from '../calls/arguments.js';
 import type { CallKind } from '../calls/call-options.js';
 import { hasTakenEffect } from '../calls/resolve.js';
 import { checkedReply, optional, readBytes, replyReader } from '../collections/replies.js';
+import type { Reservation } from '../dispatch/reservation.js';
 import type { Key, ReadOptions, Value } from '../options.js';
 import type { CallContext } from '../request/call-context.js';
 import type { ReadBody } from '../request/request.js';
@@ -13,21 +14,44 @@ export const BYTES: ReadBody<Uint8Array | undefined> = replyReader(optional(read
 export const NOTHING: ReadBody<void> = replyReader((): void => {});
 
 /** The values of a space or an atomic database, as typed values and updates need them. */
-export function atomicValues(root: RootKey): ValueStore {
-  return {
-    context: (kind, options) =>
-      kind === 'a set' ? atomicContextOf(root, kind, options) : root.calls.context(kind, options),
-    reserve: (context, key, work) =>
-      root.reserve(context, key === undefined ? NO_KEYS : [key], (call, stored) =>
-        work(call, `root ${byteText(stored)}`),
-      ),
-    read: (key, context) => root.run(['get', key], false, BYTES, context),
-    set: (key, text, context) => root.run(setCommand(key, text, context), true, NOTHING, context),
-    replace: async (key, expected, text, keepsExpiry, context) => {
-      const command = replaceCommand(key, expected, text, keepsExpiry, context);
-      return hasTakenEffect(checkedReply((await root.execute([command], context, [key], CONDITIONAL)).replies[0]));
-    },
-  };
+export class AtomicValues implements ValueStore {
+  protected readonly root: RootKey;
+
+  constructor(root: RootKey) {
+    this.root = root;
+  }
+
+  context(kind: CallKind, options: object | undefined): CallContext {
+    return kind === 'a set' ? atomicContextOf(this.root, kind, options) : this.root.calls.context(kind, options);
+  }
+
+  reserve<Result>(
+    context: CallContext,
+    key: Key | undefined,
+    work: (reservation: Reservation, store: string) => Promise<Result>,
+  ): Promise<Result> {
+    const keys = key === undefined ? NO_KEYS : [key];
+    return this.root.reserve(context, keys, (call, stored) => work(call, this.nameOf(stored)));
+  }
+
+  read(key: Key, context: CallContext): Promise<Uint8Array | undefined> {
+    return this.root.run(['get', key], false, BYTES, context);
+  }
+
+  set(key: Key, text: string, context: CallContext): Promise<void> {
+    return this.root.run(setCommand(key, text, context), true, NOTHING, context);
+  }
+
+  async replace(...words: Parameters<ValueStore['replace']>): Promise<boolean> {
+    const [key, , , , context] = words;
+    const { replies } = await this.root.execute([replaceCommand(...words)], context, [key], CONDITIONAL);
+    return hasTakenEffect(checkedReply(replies[0]));
+  }
+
+  /** The name of the store with this stored key; see `ValueStore.reserve`. */
+  protected nameOf(stored: Uint8Array): string {
+    return `root ${byteText(stored)}`;
+  }
 }
 
 export function setCommand(key: Key, value: Value, context: CallContext): Words {

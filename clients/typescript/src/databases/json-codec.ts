@@ -5,7 +5,7 @@ import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
 import { JsonMerge, jsonOf } from './json-merge.js';
-import { differences, nameOf, type Part, type Path, type Shape, shapeAt, shapeOf, shapeOfJson } from './json-shape.js';
+import { addsNoField, differences, nameOf, type Part, type Path, type Shape, shapeAt, shapeOf, shapeOfJson } from './json-shape.js';
 import { edited, exactJson, parseExactly } from './json-text.js';
 
 /** A schema of zod, valibot, arktype or any other library that follows https://standardschema.dev. */
@@ -63,10 +63,16 @@ export class JsonCodec<Output, Input> {
   encode(given: Input, checkRead?: (read: Shape) => void): string | Promise<string> {
     const text = exactJson(given, this.schema !== undefined);
     if (this.schema === undefined) return text;
-    const draft = run(this.#draftOf(text, given));
-    if (!(draft instanceof JsonDraft)) return draft.then((accepted) => run(this.#withDefaults(accepted, checkRead)));
-    draft.isSynchronous = true;
-    return run(this.#withDefaults(draft, checkRead));
+    const begun = this.#validate(JSON.parse(text));
+    const complete = (validation: Validation<Output>): string | Promise<string> => {
+      const value = acceptedValueOf(validation, given);
+      // The schema may have changed what it was given, so the text is parsed anew.
+      if (checkRead === undefined && addsNoField(JSON.parse(text), value)) return text;
+      const draft = new JsonDraft(text, shapeOf(value), this.#tryRead);
+      draft.isSynchronous = validation === begun;
+      return run(this.#withDefaults(draft, checkRead));
+    };
+    return 'then' in begun ? begun.then(complete) : complete(begun);
   }
 
   decode(bytes: Uint8Array | undefined): Output | undefined | Promise<Output> {
@@ -75,7 +81,9 @@ export class JsonCodec<Output, Input> {
 
   /** Hot path. */
   #readStored(parsed: unknown): Output | Promise<Output> {
-    return this.schema === undefined ? (parsed as Output) : run(this.#read(parsed, 'wrong-type', 'The stored value'));
+    if (this.schema === undefined) return parsed as Output;
+    const begun = this.#validate(parsed);
+    return 'then' in begun ? begun.then(storedValueOf) : storedValueOf(begun);
   }
 
   /** What the function of an update makes of a key's bytes. Throws MemDbError at once if `change` is no function. */
@@ -166,17 +174,8 @@ export class JsonCodec<Output, Input> {
   }
 
   *#draftOf(text: string, given: Input): Steps<JsonDraft> {
-    const value = yield* this.#read(JSON.parse(text), 'bad-request', 'Nothing was stored, since the value', given);
+    const value = acceptedValueOf(yield* settled(this.#validate(JSON.parse(text))), given);
     return new JsonDraft(text, shapeOf(value), this.#tryRead);
-  }
-
-  *#read(parsed: unknown, code: ErrorCodeName, subject: string, given?: Input): Steps<Output> {
-    const validation = yield* settled(this.#validate(parsed));
-    if (!validation.issues) return validation.value;
-    const issues = [...validation.issues].slice(0, ISSUES_SHOWN);
-    const advice = issues.some((issue) => isDate(shapeAt(shapeOf(given), pathOf(issue))?.value)) ? DATE_ADVICE : '';
-    const message = `${subject} does not match the schema: ${issues.map(issueText).join('; ')}${advice}`;
-    throw new MemDbError(code, message, { cause: validation.issues });
   }
 
   readonly #tryRead: TryRead = (parsed, mayWait = true) => this.#trial(parsed, mayWait);
@@ -196,6 +195,24 @@ export class JsonCodec<Output, Input> {
   #validate(parsed: unknown): Validation<Output> | Promise<Validation<Output>> {
     return this.schema?.['~standard'].validate(parsed) ?? { value: parsed as Output };
   }
+}
+
+function storedValueOf<Output>(validation: Validation<Output>): Output {
+  if (validation.issues) throw mismatchError(validation.issues, 'wrong-type', 'The stored value');
+  return validation.value;
+}
+
+function acceptedValueOf<Output>(validation: Validation<Output>, given: unknown): Output {
+  if (validation.issues)
+    throw mismatchError(validation.issues, 'bad-request', 'Nothing was stored, since the value', given);
+  return validation.value;
+}
+
+function mismatchError(all: readonly SchemaIssue[], code: ErrorCodeName, subject: string, given?: unknown): MemDbError {
+  const issues = [...all].slice(0, ISSUES_SHOWN);
+  const advice = issues.some((issue) => isDate(shapeAt(shapeOf(given), pathOf(issue))?.value)) ? DATE_ADVICE : '';
+  const message = `${subject} does not match the schema: ${issues.map(issueText).join('; ')}${advice}`;
+  return new MemDbError(code, message, { cause: all });
 }
 
 const NOTHING_MERGED = { unchanged: [], supplied: [], changed: [], dropped: [], suspects: [] };

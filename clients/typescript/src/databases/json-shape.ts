@@ -106,6 +106,17 @@ export function extraFields(less: Shape, more: Shape, from: Path = []): Part[] {
   );
 }
 
+/** True only if `extraFields` would find none in `read` beside this parsed JSON. It needs no shapes. Hot path. */
+export function addsNoField(parsed: unknown, read: unknown): boolean {
+  // Without fields or elements in the JSON, a difference is one of the whole value.
+  if (typeof read !== 'object' || read === null || typeof parsed !== 'object' || parsed === null) return true;
+  if (Object.getPrototypeOf(read) !== Object.getPrototypeOf(parsed) || 'toJSON' in read) return false;
+  if (Array.isArray(read)) return read.every((item, at) => addsNoField((parsed as unknown[])[at], item));
+  for (const name in read)
+    if (!Object.hasOwn(parsed, name) || !addsNoField(parsed[name as never], read[name as never])) return false;
+  return true;
+}
+
 /**
  * Groups the parts that one line of a schema describes, such as the `price` of every element of an array or a record. Each group costs
  * validations of the whole value, so their number must not grow with it.

@@ -41,17 +41,15 @@ export class TransactionCall {
     const { calls, ports } = this.#root.client;
     const { timers, random } = ports;
     const begun = this.#reservation.turn();
-    if (begun !== undefined) await this.#inTime(() => begun, `it waited for ${awaitedBy(this.#reservation)}`);
+    if (begun !== undefined) await this.#waitFor(begun, awaitedBy(this.#reservation));
     try {
-      for (let [hasWritten, wantsPin] = [false, false]; ;) {
+      for (let hasWritten = false, wantsPin = false; ;) {
         const leftAtFirstMs = this.#leftMs;
         const run = new TransactionRun(this.#root, this.#contextOfStep, wantsPin);
         const open = new OpenRun(calls, this.#stored);
         let result: Result | undefined;
         try {
-          result = await this.#inTime(
-            () => Promise.try(runCallback, () => open.enter(() => work(run))) as Promise<Result>,
-          );
+          result = await this.#runInTime(work, run, open, leftAtFirstMs);
           const required = run.checkComplete();
           if (required !== undefined) await required;
         } catch (error) {
@@ -66,10 +64,7 @@ export class TransactionCall {
         const waiting = run.hasConflict ? undefined : this.#takeTurn(run);
         const isOutdated = waiting !== undefined && (await waiting);
         if (!run.hasConflict && !isOutdated && (await run.commit())) return result as Result;
-        if (this.#turn !== undefined && this.#turnTimer === undefined) {
-          this.#turnTimer = new Alarm(timers);
-          this.#turnTimer.start(TURN_MS_MAX, () => this.#turn?.release());
-        }
+        this.#limitTurn();
         const hadPin = wantsPin;
         hasWritten ||= run.hasWrites;
         wantsPin = !hasWritten && this.#mayPin;
@@ -109,15 +104,37 @@ export class TransactionCall {
     const isOutdated = keys.some(
       (key) => run.hasRead(key) && calls.waitsOn(turn, Domain.contention, this.#stored, key),
     );
-    const reason = 'it waited for other transactions of this client that write the same keys';
-    return this.#inTime(() => earlier, reason).then(() => isOutdated);
+    return this.#waitFor(earlier, 'other transactions of this client that write the same keys').then(() => isOutdated);
+  }
+
+  #limitTurn(): void {
+    if (this.#turn === undefined || this.#turnTimer !== undefined) return;
+    this.#turnTimer = new Alarm(this.#root.client.ports.timers);
+    this.#turnTimer.start(TURN_MS_MAX, () => this.#turn?.release());
+  }
+
+  #runInTime<Result>(work: Work<Result>, run: TransactionRun, open: OpenRun, leftMs: number): Promise<Result> {
+    return this.#inTime(() => open.enter(() => runCallback(() => promiseOf(work, run))), leftMs);
+  }
+
+  #waitFor(turn: Promise<void>, awaited: string): Promise<void> {
+    return this.#inTime(() => turn, this.#leftMs, `it waited for ${awaited}`);
   }
 
   /** Stops waiting for `work` at the deadline, or when the signal fires. */
-  #inTime<Result>(work: () => Promise<Result>, reason?: string): Promise<Result> {
+  #inTime<Result>(work: () => Promise<Result>, leftMs: number, reason?: string): Promise<Result> {
     const { timeoutMs, signal } = this.#context;
-    return inTime(this.#root.client.ports.timers, this.#leftMs, signal, work, () =>
+    return inTime(this.#root.client.ports.timers, leftMs, signal, work, () =>
       unfinishedError('transaction', { timeoutMs, signal, conflicts: this.#conflicts }, reason),
     );
+  }
+}
+
+/** Like `Promise.try`, but returns the function's own promise, which saves two turns of the microtask queue. Hot path. */
+function promiseOf<Result>(work: Work<Result>, run: TransactionRun): Promise<Result> {
+  try {
+    return Promise.resolve(work(run));
+  } catch (error) {
+    return Promise.reject(error);
   }
 }

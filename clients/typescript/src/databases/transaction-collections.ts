@@ -9,7 +9,7 @@ import { SetOf } from '../collections/set-of.js';
 import { SortedSet } from '../collections/sorted-set.js';
 import { ownWord } from '../collections/words.js';
 import type { Value } from '../options.js';
-import { refuseAsText } from '../request/no-text.js';
+import { refuseAsText, refusePromiseAsText } from '../request/no-text.js';
 
 /** What a transaction does for the handle of one collection. */
 export interface CollectionAccess {
@@ -89,7 +89,7 @@ export function handled<Result>(promise: Promise<Result>): Promise<Result> {
 
 /** A promise that the transaction's function gets. */
 export function pendingRead<Result>(promise: Promise<Result>): Promise<Result> {
-  return refuseAsText(handled(promise), 'a promise', 'await it');
+  return refusePromiseAsText(handled(promise));
 }
 
 function noop(): void {}

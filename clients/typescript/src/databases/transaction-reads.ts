@@ -13,18 +13,23 @@ import { handled } from './transaction-collections.js';
 class Read<Result = unknown> {
   /** Undefined for a page, which has a guard of its own. */
   readonly name: Key | undefined;
+  /** The name with one character for each byte. */
+  readonly text: string;
   readonly command: Words;
+  readonly promise: Promise<Result>;
   readonly #convert: ReadReply<Result>;
-  readonly #result: PromiseWithResolvers<unknown> = Promise.withResolvers();
+  #resolve!: (result: unknown) => void;
+  #reject!: (error: unknown) => void;
 
-  constructor(name: Key | undefined, command: Words, convert: ReadReply<Result>) {
+  constructor(name: Key | undefined, text: string, command: Words, convert: ReadReply<Result>) {
     this.name = name;
+    this.text = text;
     this.command = command;
     this.#convert = convert;
-  }
-
-  get promise(): Promise<Result> {
-    return this.#result.promise as Promise<Result>;
+    this.promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve as (result: unknown) => void;
+      this.#reject = reject;
+    });
   }
 
   get isGet(): boolean {
@@ -33,7 +38,7 @@ class Read<Result = unknown> {
 
   take(reply: RespValue | undefined): void {
     try {
-      this.#result.resolve(this.#convert(checkedReply(reply)));
+      this.#resolve(this.#convert(checkedReply(reply)));
     } catch (error) {
       this.fail(error);
     }
@@ -42,11 +47,12 @@ class Read<Result = unknown> {
   /** The function need not await a read that fails. */
   fail(error: unknown): void {
     void handled(this.promise);
-    this.#result.reject(error);
+    this.#reject(error);
   }
 }
 
 const NO_NUMBERS: readonly number[] = [];
+const readNumbers = arrayOf(readNumber);
 const GUARD_OF_PAGE: Words = [SpaceCommand.guard];
 /** A run that has read up to this many keys checks them with each further read, and so finds a conflict early. */
 const ALWAYS_GUARDED_KEYS_MAX = 16;
@@ -62,7 +68,7 @@ export class TransactionReads {
   hasConflict = false;
   isReading = false;
   readonly #root: RootKey;
-  readonly #contextOfStep: () => CallContext;
+  readonly #contextOfStep: (isCommit: false) => CallContext;
   /** By key: the reply to `get`, or the read that waits for it. */
   readonly #values: Map<string, RespValue | Read> = new Map();
   readonly #readKeys: Set<string> = new Set();
@@ -76,7 +82,7 @@ export class TransactionReads {
   #pin: Pin | undefined = undefined;
 
   /** With `wantsPin`, the first request pins the root, and no writer can make the later ones conflict. */
-  constructor(root: RootKey, contextOfStep: () => CallContext, wantsPin: boolean) {
+  constructor(root: RootKey, contextOfStep: (isCommit: false) => CallContext, wantsPin: boolean) {
     this.#root = root;
     this.#contextOfStep = contextOfStep;
     this.#wantsPin = wantsPin;
@@ -95,16 +101,20 @@ export class TransactionReads {
   /** `text` is the name with one character for each byte. Throws MemDbError. Hot path. */
   get<Result>(name: Key, text: string, convert: ReadReply<Result>): Promise<Result> {
     const known = this.#values.get(text);
-    if (known instanceof Read) return handled(known.promise.then(() => convert(this.#values.get(text) as RespValue)));
+    if (known instanceof Read) return this.#getAfter(known, convert);
     if (known !== undefined) return Promise.resolve(convert(checkedReply(known)));
-    const read = this.#add(new Read(name, ['get', name], convert));
+    const read = this.#add(new Read(name, text, ['get', name], convert));
     this.#values.set(text, read);
     return read.promise;
   }
 
+  #getAfter<Result>({ promise, text }: Read, convert: ReadReply<Result>): Promise<Result> {
+    return handled(promise.then(() => convert(this.#values.get(text) as RespValue)));
+  }
+
   /** Runs a command on the key `name`, or without one a command that reads a page. */
   run(name: Key | undefined, command: Words): Promise<RespValue> {
-    return this.#add(new Read(name, command, (reply) => reply)).promise;
+    return this.#add(new Read(name, nameTextOf(name ?? ''), command, (reply) => reply)).promise;
   }
 
   end(): void {
@@ -142,8 +152,10 @@ export class TransactionReads {
 
   /** Without a guard, it only asks whether its keys are as they were in the snapshot. */
   #query(reads: readonly Read[], isGuarded: boolean): void {
-    const [pin, context] = [this.#pin, this.#contextOfStep()];
-    const names = reads.map(({ name }) => name).filter((name) => name !== undefined);
+    const pin = this.#pin;
+    const context = this.#contextOfStep(false);
+    const names: Key[] = [];
+    for (const { name } of reads) if (name !== undefined) names.push(name);
     const commands = isGuarded && pin === undefined ? this.guard() : [];
     if (names.length !== 0) commands.push(['memdb.versions', ...names]);
     for (const { name, command } of reads) {
@@ -177,11 +189,11 @@ export class TransactionReads {
     this.hasConflict = replies.length === 0;
     if (this.hasConflict) throw conflictError();
     const first = nameCount === 0 ? 0 : 1;
-    const versions = nameCount === 0 ? NO_NUMBERS : arrayOf(readNumber)(checkedReply(replies[0]));
+    const versions = nameCount === 0 ? NO_NUMBERS : readNumbers(checkedReply(replies[0]));
     const last = replies[first + 2 * reads.length - nameCount];
-    const [snapshot, isUnchanged] =
-      Array.isArray(last) && typeof last[0] === 'number' ? last.map(readNumber) : NO_NUMBERS;
-    const pin = pinIn(this.#root, last);
+    const { 0: snapshot, 1: isUnchanged } =
+      Array.isArray(last) && typeof last[0] === 'number' ? readNumbers(last) : NO_NUMBERS;
+    const pin = last === undefined ? undefined : pinIn(this.#root, last);
     if (this.#wantsPin) this.#pin = pin;
     else pin?.release();
     this.#wantsPin = false;
@@ -190,8 +202,10 @@ export class TransactionReads {
       this.#query(reads, true);
       return;
     }
-    for (let [index, at, named] = [0, first, 0]; index < reads.length; index++) {
-      const [read, reply] = [reads[index] as Read, replies[at++]];
+    let at = first;
+    let named = 0;
+    for (const read of reads) {
+      const reply = replies[at++];
       if (read.name === undefined) this.#takePage(read, reply, replies[at++]);
       else this.#takeKey(read, read.name, reply, versions[named++] as number);
     }
@@ -199,7 +213,7 @@ export class TransactionReads {
   }
 
   #takeKey(read: Read, name: Key, reply: RespValue | undefined, version: number): void {
-    const key = nameTextOf(name);
+    const key = read.text;
     if (!this.#readKeys.has(key)) this.#versions.push(name, `${version}`);
     this.#readKeys.add(key);
     if (read.isGet) this.#values.set(key, reply ?? null);
@@ -214,7 +228,7 @@ export class TransactionReads {
 
   #fail(reads: readonly Read[], error: unknown): void {
     for (const read of reads) {
-      if (read.isGet) this.#values.delete(nameTextOf(read.name as Key));
+      if (read.isGet) this.#values.delete(read.text);
       read.fail(error);
     }
     this.sendNow();

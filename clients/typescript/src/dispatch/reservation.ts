@@ -1,6 +1,9 @@
-import { isFirst } from '../order/call-order.js';
-import { Domain, type Kind, OrderedCall, type Place, type Queue } from '../order/place.js';
+import { hasKeyPlace, isFirst } from '../order/call-order.js';
+import { type Kind, OrderedCall, type Place, type Queue } from '../order/place.js';
 import type { CallContext } from '../request/call-context.js';
+
+/** So few places are found faster without a `Map`. */
+const SEARCHED_PLACES_MAX = 8;
 
 /**
  * The places of a call that sends its requests later, or one after the other. The later calls in its queues wait until it is released,
@@ -12,8 +15,9 @@ export class Reservation extends OrderedCall {
   readonly #ofCall: CallContext;
   #context: CallContext | undefined = undefined;
   #onReleased: ((reservation: Reservation) => void) | undefined;
-  /** Its places beside its own. A batch has one for each key. */
-  #places: Map<Queue, Place> | undefined = undefined;
+  #placeCount = 0;
+  /** Its places beside its own by their queues, once it has many. A batch has one for each key. */
+  #places: Map<Queue | undefined, Place> | undefined = undefined;
   #turn: PromiseWithResolvers<void> | undefined = undefined;
   #blocking: PromiseWithResolvers<void> | undefined = undefined;
 
@@ -36,7 +40,7 @@ export class Reservation extends OrderedCall {
 
   /** Whether it has reserved keys inside a space or an atomic database. */
   get hasKeys(): boolean {
-    return this.#places?.keys().some(({ domain }) => domain === Domain.key) === true;
+    return hasKeyPlace(this, () => true);
   }
 
   /** Resolves once the earlier calls in its queues have ended; undefined if they have. Steps need not wait for that. */
@@ -83,11 +87,14 @@ export class Reservation extends OrderedCall {
   }
 
   override placeIn(queue: Queue): Place | undefined {
-    return queue === this.queue ? this : this.#places?.get(queue);
+    return this.#places === undefined || queue === this.queue ? super.placeIn(queue) : this.#places.get(queue);
   }
 
   override onEntered(place: Place): void {
-    this.#places ??= new Map();
-    this.#places.set(place.queue as Queue, place);
+    if (this.#places !== undefined) this.#places.set(place.queue, place);
+    else if (++this.#placeCount > SEARCHED_PLACES_MAX) {
+      this.#places = new Map();
+      for (let one = this.sibling; one !== undefined; one = one.sibling) this.#places.set(one.queue, one);
+    }
   }
 }

@@ -263,14 +263,17 @@ function insert(call: OrderedCall, queue: Queue, kind: Kind, number: number, lat
   else earlier.later = place;
   if (later === undefined) queue.last = place;
   else later.earlier = place;
-  if (kind === Kind.alone) {
-    queue.barriers ??= [];
-    queue.barriers.splice(1 + queue.barriers.findLastIndex((other) => other.number <= number), 0, place);
-  }
+  // V8 may make a literal in its old generation, and then also all places and queues that this function makes.
+  if (kind === Kind.alone && queue.barriers === undefined) queue.barriers = Array.of(place);
+  else if (kind === Kind.alone) insertByNumber(queue.barriers as Place[], place);
   if (place === call) return;
   place.sibling = call.sibling;
   call.sibling = place;
   call.onEntered(place);
+}
+
+function insertByNumber(places: Place[], place: Place): void {
+  places.splice(1 + places.findLastIndex(({ number }) => number <= place.number), 0, place);
 }
 
 function isMember({ kind }: Place): boolean {

@@ -19,7 +19,6 @@ export interface Lookup {
   readonly definition: string;
   /** The start, the end, and the values of the first fields. */
   readonly words: Words;
-  readonly cursorNumber: number;
 }
 
 /** A range fetches so many bytes before its loop asks for them. So a smaller one needs its pin only for a moment, however slow that is. */
@@ -33,7 +32,6 @@ export function spaceRanges(root: RootKey, lookup?: Lookup): RangeSource {
     store: root.store,
     keyPrefix: '',
     hasMoments: true,
-    ...(lookup && { cursorNumber: lookup.cursorNumber }),
     open: (terms, filter) => new SpacePages(root, terms, filter, lookup),
   };
 }

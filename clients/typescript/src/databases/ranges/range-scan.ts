@@ -126,10 +126,16 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
 
   /** Hot path. */
   next(): Promise<IteratorResult<Row, undefined>> {
-    if (this.#lastCall !== undefined || this.#taken === this.#rows.length) return this.#inTurn(() => this.#nextRow());
+    if (this.#lastCall !== undefined) return this.#nextInTurn();
+    if (this.#taken === this.#rows.length)
+      return this.#isDone ? Promise.resolve({ done: true, value: undefined }) : this.#nextInTurn();
     const row = this.#takeRow();
     if (row !== undefined && !(row instanceof Promise)) return Promise.resolve({ done: false, value: row });
-    return this.#inTurn(() => this.#nextRow(row));
+    return this.#nextInTurn(row);
+  }
+
+  #nextInTurn(begun?: Row | Promise<Row>): Promise<IteratorResult<Row, undefined>> {
+    return this.#inTurn(() => this.#nextRow(begun));
   }
 
   /** The rows of the next request, or those that `next` has left of the last. Undefined after the last row. */
@@ -204,16 +210,18 @@ export class RangeScan<Row> implements AsyncIterableIterator<Row, undefined> {
     const { kind, name, value } = this.#rows[this.#taken++] as WireRow;
     const shown = keyPrefix === '' ? name : name.subarray(keyPrefix.length);
     const row = this.#read(kind, shown, wantsValues && kind === RowKind.string ? value : undefined);
-    if (!(row instanceof Promise)) {
-      this.#rowsLeft -= Number(row !== undefined);
-      return row;
-    }
+    if (row instanceof Promise) return this.#whenRead(row, shown);
+    if (row !== undefined) this.#rowsLeft--;
+    return row;
+  }
+
+  #whenRead(row: Promise<Row>, name: Uint8Array): Promise<Row> {
     return row.then(
       (read) => {
         this.#rowsLeft--;
         return read;
       },
-      (error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, 'range', textOf(shown)) : error),
+      (error: unknown) => Promise.reject(error instanceof MemDbError ? withCall(error, 'range', textOf(name)) : error),
     );
   }
 

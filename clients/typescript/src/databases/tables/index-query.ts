@@ -7,7 +7,7 @@ import { badArgument } from '../../request/failures.js';
 import { withIndexName } from '../../request/index-errors.js';
 import type { KeyPart } from '../../request/part-text.js';
 import { idOfKey } from '../../request/row-ids.js';
-import { bytesOf, textOf } from '../../request/text.js';
+import { bytesOf, readText, textOf } from '../../request/text.js';
 import { tagOf } from '../../request/time.js';
 import { failCall } from '../../request/tracing.js';
 import type { Lookup } from '../moments/space-ranges.js';
@@ -84,10 +84,13 @@ export class IndexQuery<Output, Bound = NonNullable<FieldValue>> {
     const { definition } = this.#index;
     const subject = bytesOf(definition + this.#values.join());
     const cursorNumber = keyHash(subject, viewOf(subject), 0, subject.length, 0) >>> 2;
-    const source = this.#reads.ranges({ definition, words: this.#wordsOf(start, end), cursorNumber });
+    const source = this.#reads.ranges({ definition, words: this.#wordsOf(start, end) });
     const { prefix, namesByDefinition } = this.#table;
     const named: RangeSource = {
-      ...source,
+      store: source.store,
+      keyPrefix: source.keyPrefix,
+      hasMoments: true,
+      cursorNumber,
       open: (terms) => {
         const pages = source.open(terms, undefined);
         return {
@@ -97,7 +100,7 @@ export class IndexQuery<Output, Bound = NonNullable<FieldValue>> {
         };
       },
     };
-    const keyOf = (position: Uint8Array): string => prefix + textOf(position.subarray(position.lastIndexOf(COLON) + 1));
+    const keyOf = (position: Uint8Array): string => prefix + idTextOf(position);
     return new RangeScan(named, { ...others, prefix }, rowReader(prefix, this.#reads, keyOf));
   }
 
@@ -153,14 +156,27 @@ function rowReader<Output>(
     if (bytes === undefined) return undefined;
     const key = keyOf(name);
     const id = idOfKey(prefix, key);
-    const fail = (error: unknown): Promise<never> => failCall(error, 'range', key);
     try {
       const value = reads.decode(key, bytes);
-      return value instanceof Promise ? value.then((read) => ({ id, key, value: read }), fail) : { id, key, value };
+      return value instanceof Promise ? laterRow(id, key, value) : { id, key, value };
     } catch (error) {
-      return fail(error);
+      return failCall(error, 'range', key);
     }
   };
+}
+
+function laterRow<Output>(id: KeyPart, key: string, read: Promise<Output>): Promise<TableRow<Output>> {
+  return read.then(
+    (value) => ({ id, key, value }),
+    (error) => failCall(error, 'range', key),
+  );
+}
+
+/** What the position of an index's entry has behind its last colon. Hot path. */
+function idTextOf(position: Uint8Array): string {
+  let start = position.length;
+  while (start !== 0 && position[start - 1] !== COLON) start--;
+  return readText(position, start, position.length);
 }
 
 /** Throws MemDbError for what no index has. */

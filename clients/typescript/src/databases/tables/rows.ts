@@ -1,16 +1,17 @@
+import type { RespValue } from '@memdb/protocol';
 import { hasTakenEffect } from '../../calls/resolve.js';
-import { checkedReply } from '../../collections/replies.js';
+import { checkedReply, type ReadReply } from '../../collections/replies.js';
 import type { CasOptions, Key, OperationOptions } from '../../options.js';
 import type { CallContext } from '../../request/call-context.js';
 import { withIndexName } from '../../request/index-errors.js';
 import { refuseAsText } from '../../request/no-text.js';
 import { runCall } from '../../request/tracing.js';
-import { atomicValues, replaceCommand, setCommand } from '../atomic-values.js';
+import { AtomicValues, replaceCommand, setCommand } from '../atomic-values.js';
 import type { JsonCodec, Updater } from '../json-codec.js';
 import { JsonValues } from '../json-values.js';
 import type { QuorumKeyCalls } from '../key-calls.js';
-import { spaceRanges } from '../moments/space-ranges.js';
-import type { RangeScan } from '../ranges/range-scan.js';
+import { type Lookup, spaceRanges } from '../moments/space-ranges.js';
+import type { RangeScan, RangeSource } from '../ranges/range-scan.js';
 import { CONDITIONAL, NO_KEYS, type RootKey, type Words, type WriteTraits } from '../root-key.js';
 import type { ValueStore } from '../value-store.js';
 import { afterBuild } from './index-builds.js';
@@ -59,20 +60,10 @@ export class Rows<Output, Input = Output, Named = unknown> extends RowQueries<Ou
   readonly #values: JsonValues<Output, Input>;
 
   constructor(root: RootKey, keys: QuorumKeyCalls, table: Table<Output, Input, Named>) {
-    super(table, {
-      ranges: (lookup) => spaceRanges(root, lookup),
-      read: (command, _, options) => {
-        const context = root.calls.context('this call', options).with({ needsMarks: true });
-        const read = async () => checkedReply((await root.query([command], context, NO_KEYS)).replies[0]);
-        return runCall('table.count', table.prefix, root.store, () =>
-          read().catch((error) => afterBuild(root, error, context, read)),
-        );
-      },
-      decode: (_, bytes) => table.codec.decode(bytes) as Output | Promise<Output>,
-    });
+    super(table, new SpaceRowReads(root, table));
     this.#root = root;
     this.#table = table;
-    this.#store = rowStore(root, table);
+    this.#store = table.define === undefined ? new AtomicValues(root) : new IndexedValues(root, table, table.define);
     this.#values = new JsonValues(
       keys,
       root.client.updates,
@@ -134,30 +125,80 @@ export class Rows<Output, Input = Output, Named = unknown> extends RowQueries<Ou
   }
 }
 
+class SpaceRowReads<Output> implements RowReads<Output> {
+  readonly #root: RootKey;
+  readonly #table: Table<Output, unknown, unknown>;
+
+  constructor(root: RootKey, table: Table<Output, unknown, unknown>) {
+    this.#root = root;
+    this.#table = table;
+  }
+
+  ranges(lookup?: Lookup): RangeSource {
+    return spaceRanges(this.#root, lookup);
+  }
+
+  read(command: Words, _definition: string, options: OperationOptions): Promise<RespValue> {
+    const root = this.#root;
+    const context = root.calls.context('this call', options).with({ needsMarks: true });
+    const read = async () => checkedReply((await root.query([command], context, NO_KEYS)).replies[0]);
+    return runCall('table.count', this.#table.prefix, root.store, () =>
+      read().catch((error) => afterBuild(root, error, context, read)),
+    );
+  }
+
+  decode(_key: string, bytes: Uint8Array): Output | Promise<Output> {
+    return this.#table.codec.decode(bytes) as Output | Promise<Output>;
+  }
+}
+
 /** The values of a space, whose writes bring the definitions of a table's indexes along. */
-function rowStore(root: RootKey, { define, indexes, namesByDefinition }: Table): ValueStore {
-  const values = atomicValues(root);
-  if (define === undefined) return values;
-  const hasUnique = indexes.values().some(({ isUnique }) => isUnique);
-  const send = async (command: Words, key: Key, context: CallContext, traits?: WriteTraits): Promise<boolean> =>
-    hasTakenEffect(checkedReply((await root.execute([define, command], context, [key], traits)).replies[0]));
-  const write = (command: Words, key: Key, given: CallContext, traits?: WriteTraits): Promise<boolean> => {
+class IndexedValues extends AtomicValues {
+  /** Another update would hide that one has made a duplicate. */
+  readonly sharesRounds: boolean;
+  readonly #table: Table;
+  readonly #define: Words;
+
+  constructor(root: RootKey, table: Table, define: Words) {
+    super(root);
+    this.sharesRounds = !table.hasUniqueIndex;
+    this.#table = table;
+    this.#define = define;
+  }
+
+  override set(key: Key, text: string, context: CallContext): Promise<void> {
+    return this.#write(setCommand(key, text, context), key, context, (reply) => void reply);
+  }
+
+  override async replace(...words: Parameters<ValueStore['replace']>): Promise<boolean> {
+    const [key, , , , context] = words;
+    return this.#write(replaceCommand(...words), key, context, hasTakenEffect, CONDITIONAL);
+  }
+
+  protected override nameOf(stored: Uint8Array): string {
+    return super.nameOf(stored) + this.#define.join();
+  }
+
+  #write<Result>(
+    command: Words,
+    key: Key,
+    given: CallContext,
+    read: ReadReply<Result>,
+    traits?: WriteTraits,
+  ): Promise<Result> {
+    const { root } = this;
+    const keys = [key];
+    const send = (context: CallContext): Promise<Result> =>
+      root.execute([this.#define, command], context, keys, traits).then(({ replies }) => read(checkedReply(replies[0])));
     const context = given.with({ needsMarks: true });
-    if (!hasUnique) return send(command, key, context, traits);
+    if (!this.#table.hasUniqueIndex) return send(context);
     // It may have to wait for an index, and the later calls on its row must not pass it meanwhile.
-    return root.reserve(context, [key], (call) => {
-      const attempt = (): Promise<boolean> => send(command, key, call.context, traits);
-      return attempt()
-        .catch((error) => afterBuild(root, error, call.context, attempt))
-        .catch((error) => Promise.reject(withIndexName(error, [namesByDefinition])));
-    });
-  };
-  return {
-    ...values,
-    // Another update would hide that one has made a duplicate.
-    sharesRounds: !hasUnique,
-    reserve: (context, key, work) => values.reserve(context, key, (call, name) => work(call, name + define.join())),
-    set: async (key, text, context) => void (await write(setCommand(key, text, context), key, context)),
-    replace: (...words) => write(replaceCommand(...words), words[0], words[4], CONDITIONAL),
-  };
+    return root.reserve(context, keys, ({ context: ofStep }) =>
+      send(ofStep).catch((error) =>
+        afterBuild(root, error, ofStep, () => send(ofStep)).catch((last) =>
+          Promise.reject(withIndexName(last, [this.#table.namesByDefinition])),
+        ),
+      ),
+    );
+  }
 }

@@ -30,6 +30,8 @@ export class Table<Output = unknown, Input = Output, Named = unknown> {
   readonly indexes: ReadonlyMap<string, TableIndex>;
   /** @internal */
   readonly namesByDefinition: ReadonlyMap<string, string>;
+  /** @internal */
+  readonly hasUniqueIndex: boolean;
   /**
    * The command that brings the indexes to a space before a write; undefined without indexes.
    * @internal
@@ -48,6 +50,7 @@ export class Table<Output = unknown, Input = Output, Named = unknown> {
     this.codec = new JsonCodec<unknown, unknown>(schema);
     this.indexes = new Map(all.map((index) => [index.name, index]));
     this.namesByDefinition = new Map(all.map(({ name, definition }) => [definition, name]));
+    this.hasUniqueIndex = all.some(({ isUnique }) => isUnique);
     this.define = all.length === 0 ? undefined : [SpaceCommand.define, ...this.namesByDefinition.keys()];
   }
 
