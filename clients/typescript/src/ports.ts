@@ -4,6 +4,8 @@
  * the protocol package.
  */
 
+import type { KeyAgreement } from '@memdb/protocol';
+
 export interface Clock {
   /** Milliseconds, fractional, from an arbitrary origin; never goes back. */
   monotonicMs(): number;
@@ -80,4 +82,6 @@ export interface ClientPorts {
   readonly timers: Timers;
   readonly random: Random;
   readonly transport: Transport;
+  /** The default is tweetnacl's, with keys from `random`. */
+  readonly keyAgreement?: KeyAgreement | undefined;
 }

@@ -218,7 +218,13 @@ export abstract class AtomicKeys implements Keyspace {
 
   json<Output = unknown, Input = Output>(schema?: StandardSchema<Input, Output>): JsonValues<Output, Input> {
     const root = this.#root;
-    return new JsonValues(this, root.client.updates, this.createRanges(), new AtomicValues(root), new JsonCodec(schema));
+    return new JsonValues(
+      this,
+      root.client.updates,
+      this.createRanges(),
+      new AtomicValues(root),
+      new JsonCodec(schema),
+    );
   }
 
   watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;

@@ -5,7 +5,17 @@ import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { JsonDraft, type Steps, type TryRead, UNSTEADY_ADVICE } from './json-draft.js';
 import { JsonMerge, jsonOf } from './json-merge.js';
-import { addsNoField, differences, nameOf, type Part, type Path, type Shape, shapeAt, shapeOf, shapeOfJson } from './json-shape.js';
+import {
+  addsNoField,
+  differences,
+  nameOf,
+  type Part,
+  type Path,
+  type Shape,
+  shapeAt,
+  shapeOf,
+  shapeOfJson,
+} from './json-shape.js';
 import { edited, exactJson, parseExactly } from './json-text.js';
 
 /** A schema of zod, valibot, arktype or any other library that follows https://standardschema.dev. */

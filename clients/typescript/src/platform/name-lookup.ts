@@ -1,6 +1,7 @@
 import dns, { type LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { REAL_TIME } from './real-time.js';
+import { IS_NODE } from './runtime.js';
 
 /** After a failure, a name is not looked up for this time, which doubles with each further one. */
 const BACKOFF_FIRST_MS = 100;
@@ -126,5 +127,4 @@ const lookUpShared: LookupFunction = (name, { all }, done) => {
 };
 
 /** The option `lookup` of a socket. Bun and Deno resolve names in their own ways. */
-export const lookup: LookupFunction | undefined =
-  'bun' in process.versions || 'deno' in process.versions ? undefined : lookUpShared;
+export const lookup: LookupFunction | undefined = IS_NODE ? lookUpShared : undefined;

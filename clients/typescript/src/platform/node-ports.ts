@@ -1,8 +1,10 @@
-import { randomFillSync } from 'node:crypto';
+import { getFips, randomFillSync } from 'node:crypto';
 import type { TlsOptions } from '../options.js';
 import type { ClientPorts, Random, Timer, Timers } from '../ports.js';
+import { SystemKeyAgreement } from './key-agreement.js';
 import { createTransport } from './node-transport.js';
 import { REAL_TIME } from './real-time.js';
+import { IS_NODE } from './runtime.js';
 
 /** The real clock, timers, random source and sockets of a Node.js process. */
 export function createNodePorts(tls: TlsOptions | undefined): ClientPorts {
@@ -11,6 +13,8 @@ export function createNodePorts(tls: TlsOptions | undefined): ClientPorts {
     timers: createTimers(),
     random: createRandom(),
     transport: createTransport(tls),
+    // Bun and Deno have only parts of `node:crypto`, and OpenSSL's FIPS mode may lack X25519.
+    keyAgreement: IS_NODE && getFips() === 0 ? new SystemKeyAgreement() : undefined,
   };
 }
 

@@ -189,7 +189,9 @@ class IndexedValues extends AtomicValues {
     const { root } = this;
     const keys = [key];
     const send = (context: CallContext): Promise<Result> =>
-      root.execute([this.#define, command], context, keys, traits).then(({ replies }) => read(checkedReply(replies[0])));
+      root
+        .execute([this.#define, command], context, keys, traits)
+        .then(({ replies }) => read(checkedReply(replies[0])));
     const context = given.with({ needsMarks: true });
     if (!this.#table.hasUniqueIndex) return send(context);
     // It may have to wait for an index, and the later calls on its row must not pass it meanwhile.

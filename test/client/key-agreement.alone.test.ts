@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
+import { SystemKeyAgreement } from '@memdb/client/parts/platform/key-agreement.js';
 import test from 'ava';
 import nacl from 'tweetnacl';
-import { SystemKeyAgreement } from '../../src/platform/process/system-random.js';
 import { clientHandshake, converse, serverHandshake } from '../harness/support/protocol-handshake.js';
 
 const keyAgreement = new SystemKeyAgreement();
