@@ -115,11 +115,15 @@ final class CallOrder {
 
   /** Notes that a call has left its connection, and may be sent again. */
   void comeBack(Place call) {
-    if (call.link == null) return;
-    call.moveTo(Place.Stage.IN_CLIENT, null);
+    if (call.stage == Place.Stage.STRANDED) call.moveTo(Place.Stage.IN_CLIENT, null);
+    else if (call.link != null) leaveLink(call, Place.Stage.IN_CLIENT);
+  }
+
+  private void leaveLink(Place call, Place.Stage next) {
+    call.moveTo(next, null);
     Line line = call.line;
     line.isDisturbed = --line.onTheirWay != 0;
-    if (!line.isDisturbed) wake(line.first);
+    if (!line.isDisturbed) wakeFrom(line.first);
   }
 
   /**
@@ -148,17 +152,25 @@ final class CallOrder {
     call.moveTo(Place.Stage.ENDED, null);
     if (call.kind != Place.Kind.READ) line.lastRead = null;
     if (line.first == null) lines.remove(line.hash);
-    else wake(line.onTheirWay == 0 ? line.first : later);
+    else wakeFrom(line.onTheirWay == 0 ? line.first : later);
     wake(call);
   }
 
-  /** Lets the later reads and adds pass a call that cannot be repeated, since its node has gone silent. */
+  /**
+   * Lets the later reads and adds pass a call that cannot be repeated, since its node has gone silent. It is no longer on
+   * its way, so the repeat of an earlier call does not wait for it either.
+   */
   void strand(Place call) {
     if (call.stage != Place.Stage.ON_LINK || call.kind == Place.Kind.ALONE) return;
-    call.moveTo(Place.Stage.STRANDED, call.link);
-    Place later = call.later;
-    while (later != null && later.stage == Place.Stage.STRANDED) later = later.later;
-    wake(later);
+    leaveLink(call, Place.Stage.STRANDED);
+    wakeFrom(call.later);
+  }
+
+  /** Wakes the first call from here on that is not stranded. */
+  private void wakeFrom(Place first) {
+    Place place = first;
+    while (place != null && place.stage == Place.Stage.STRANDED) place = place.later;
+    wake(place);
   }
 
   /** Takes the earlier calls out of the line of a plain add that has waited long enough, unless one is a deletion. */

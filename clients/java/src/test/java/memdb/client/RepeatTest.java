@@ -267,6 +267,23 @@ class RepeatTest extends WithFakeNodes {
   }
 
   @Test
+  void aStrandedAddHoldsUpNeitherTheRepeatOfTheAddBeforeItNorALaterRead() {
+    connect();
+    node(1).isMute = true;
+    CompletableFuture<Long> first = async.counter("n").add(1);
+    async.counter("n").addPlain(2);
+    asked(1);
+    asked(1);
+    tick(100);
+    FakeNode.Asked repeat = asked(2);
+    async.counter("n").get();
+    untilStatistics("the read waits", statistics -> statistics.queued() == 1);
+    repeat.reply(0, new BodyWriter(Wire.STAMP_BYTES + 8).u64(2).u32(1).u64(1).finish());
+    result(first);
+    assertEquals(Wire.COUNTER_GET, asked(2).opcode());
+  }
+
+  @Test
   void theDeletionOfACounterWithoutPlainAddsIsRepeatedBeforeALaterAdd() {
     connect();
     CompletableFuture<Void> deletion = async.counter("n").delete();
