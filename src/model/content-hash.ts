@@ -38,7 +38,7 @@ export function contentHash(view: DataView, start: number, end: number): number 
 /**
  * Copies `source[from, from + length)` after the 16 bytes at `view[start]`, pads with zeros to a multiple of 4, and
  * returns the `contentHash` of all of it. One pass takes half the time of copying and then hashing. The ranges must not
- * overlap. Hot path: once for each write, measured by `bench/micro/storage.ts`.
+ * overlap. Hot path: once for each write.
  */
 export function copyAndHash(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= COPY_THEN_HASH_MIN_BYTES) return copyThenHash(view, start, source, from, length);

@@ -22,7 +22,7 @@ import { isWellFormedPageBody, PAGE_KEY_BYTES } from './page.js';
  *     20 u32 counterHigh  low 21 bits; the upper 11 are flags
  *     24 key, u64 expiry if the record expires, value, zero bytes up to a multiple of 4
  *
- * Accessors take a view and the record's offset; they are hot: `bench/micro/storage.ts` measures them.
+ * Accessors take a view and the record's offset; they are hot.
  */
 export const RECORD_HEADER_BYTES = 24;
 /** The largest possible record, since the length field has 28 bits. */

@@ -72,7 +72,7 @@ export type RefusedRecordCallback = (
  *
  * Invariant: a record that is refused, or held already, does not reach the log. Recovery indexes every record there.
  *
- * Hot path: `bench/micro/storage.ts` watches it.
+ * Hot path.
  */
 export class PeerRecordAppender {
   readonly #directory: KeyDirectory;

@@ -8,7 +8,6 @@ export const FUEL_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
 /**
  * The fuel (about 5 ns each) charged to a Lua script for work that JavaScript does on its behalf.
- * `bench/micro/script-stalls.ts` checks that they are high enough.
  */
 export const FUEL_COSTS = {
   /** Fuel charged for each call between Lua and JavaScript. */

@@ -10,8 +10,7 @@ const CACHE_LINE_BYTES = 64;
 
 /**
  * Prefetches the next live records of a segment and their index slots, so that the cache misses overlap. The offsets
- * and hashes that it computes are kept as guesses: only the index says whether a record is live. Hot path:
- * `bench/micro/compaction.ts` watches it.
+ * and hashes that it computes are kept as guesses: only the index says whether a record is live. Hot path.
  */
 export class CompactionPrefetcher {
   readonly #directory: KeyDirectory;

@@ -51,8 +51,7 @@ export type IndexScanCallback = (mixed: number, location: number) => void;
  * The keys of a partition share the top bits of their hash, so a multiplication mixes the lower bits upwards. Slots
  * store this mixed hash, so growing reads no record. If two keys share all 32 bits, the key bytes decide.
  *
- * `find` remembers its slot for `insertAtFoundSlot` and `replaceAtFoundSlot`. Hot path: `bench/micro/storage.ts`
- * watches it.
+ * `find` remembers its slot for `insertAtFoundSlot` and `replaceAtFoundSlot`. Hot path.
  */
 export class KeyIndex {
   readonly #segments: SegmentTable;

@@ -16,7 +16,7 @@ import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
 import type { Watermark } from './watermarks.js';
 
-/** Index slots scanned in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
+/** Index slots scanned in one slice: a cache miss or two each, 0.03 to 0.08 ms. */
 const INDEX_SLOTS_PER_SCAN_SLICE = 256;
 /**
  * Maximum number of keys that one step of a scan buffers. Only thousands of keys with the same 32-bit hash can exceed

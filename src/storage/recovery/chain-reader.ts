@@ -33,7 +33,7 @@ const REPLAY_CHUNK_BYTES: number = 64 * 1024;
 
 /**
  * Reads segments in log order at start-up, verifies each record and enters it into the index. Nothing is allocated
- * per record; `bench/micro/storage.ts` watches it.
+ * per record.
  *
  * Each index lookup costs a cache miss or two. So verified records are collected, their lookups are prefetched
  * together, and then they are indexed in order.
