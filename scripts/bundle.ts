@@ -1,10 +1,11 @@
 /**
  * Part of `npm run build`, after the compiler: bundles what `bin/memdb.js` runs into `dist/program/`. Node.js takes
  * at least half a millisecond to resolve, read and link each module, and a node has 300 of them
- * (docs/decisions/runtime.md). Source maps lead back to the sources.
+ * (docs/decisions/runtime.md). Source maps lead back to the sources. It does nothing if no input has changed.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown';
@@ -22,6 +23,23 @@ const folder = 'dist/program';
 const entries = ['main.js', 'platform/disk-worker.js', 'script-thread-main.js'];
 
 const TARGET = 'node26';
+
+/** All that the bundle depends on, apart from the version of Node.js. The last file stands for the installed libraries. */
+const INPUTS = [
+  'dist/{src,scripts}/**/*.js',
+  '{protocol,ring,clients/typescript,clustermanager}/dist/**/*.js',
+  // `bin/memdb.js` ignores a bundle that is older than these.
+  '{dist/src,protocol/dist,ring/dist,clients/typescript/dist}/.tsbuildinfo',
+  'bin/*.js',
+  'package.json',
+  'node_modules/.package-lock.json',
+];
+
+const stampFile = join(root, 'dist/program.stamp');
+const stamp = stampOfInputs();
+const isBuilt = existsSync(stampFile) && existsSync(join(root, folder, 'main.js'));
+if (isBuilt && readFileSync(stampFile, 'utf8') === stamp) process.exit(0);
+rmSync(stampFile, { force: true });
 
 const commands = bundle(
   {
@@ -71,6 +89,16 @@ writeFileSync(join(root, folder, 'platform/testing.d.cts'), testingTypes);
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
 writeCodeCache();
+writeFileSync(stampFile, stamp);
+
+/** A hash of the name of each input, and of when it was last written. */
+function stampOfInputs(): string {
+  const paths = globSync(INPUTS, { cwd: root, exclude: ['clustermanager/dist/dashboard'] }).sort();
+  return hash(
+    'sha256',
+    [process.version, ...paths.map((path) => `${path} ${statSync(join(root, path)).mtimeMs}`)].join(),
+  );
+}
 
 async function bundle(input: InputOptions, options: OutputOptions): Promise<OutputFile[]> {
   // Native and optional.
