@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Job, Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
-import type { SentinelOptions } from './running-cluster.js';
+import type { SentinelOptions } from './running-cluster.ts';
 
 const producers = 32;
 const workers = 4;

@@ -3,13 +3,13 @@
  * acknowledged job is done.
  *
  *     npm start                                          # in one terminal
- *     npx tsx examples/job-queue.ts                      # in another
+ *     node examples/job-queue.ts                         # in another
  *
  * Options: --jobs N (default 20000), --data DIR (default .memdb), --json. The exit code is 1 if a job is lost.
  */
 import { parseArgs } from 'node:util';
-import { JobLedger } from './job-ledger.js';
-import { explainFailures, RunningCluster } from './running-cluster.js';
+import { JobLedger } from './job-ledger.ts';
+import { explainFailures, RunningCluster } from './running-cluster.ts';
 
 const atomicDatabase = 16;
 

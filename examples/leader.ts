@@ -10,7 +10,7 @@
  * use `db.election`.
  */
 import type { Client } from '@memdb/client';
-import { acquire, type LockOptions } from './lock.js';
+import { acquire, type LockOptions } from './lock.ts';
 
 /** What a leader works with. */
 export interface Term {

@@ -3,7 +3,7 @@
  * from a quorum and compares byte for byte. Then the node is started again, as are those that were down before.
  *
  *     npm start                                          # in one terminal
- *     npx tsx examples/load-text.ts FILE                 # in another
+ *     node examples/load-text.ts FILE                    # in another
  *
  * Options: --data DIR (default .memdb), --no-kill, --concurrency N (default 256), --json.
  * Ends with 0 when every line came back as it was stored.
@@ -12,7 +12,7 @@ import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Client, connect, MemDbError } from '@memdb/client';
-import { explainFailures, RunningCluster } from './running-cluster.js';
+import { explainFailures, RunningCluster } from './running-cluster.ts';
 
 /** How often one line is tried before the example gives up: a node's death takes one or two. */
 const attemptsMax = 20;

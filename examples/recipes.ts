@@ -3,19 +3,19 @@
  * process of its own, share a lock, elect a leader, number things and keep to one rate.
  *
  *     npm start                                          # in one terminal
- *     npx tsx examples/recipes.ts                        # in another: all of them
- *     npx tsx examples/recipes.ts lock                   # or some: lock, leader, unique-ids, rate-limiter
+ *     node examples/recipes.ts                           # in another: all of them
+ *     node examples/recipes.ts lock                      # or some: lock, leader, unique-ids, rate-limiter
  *
  * Kill nodes meanwhile: while a majority is left, it goes on. Options: --data DIR (default .memdb).
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '@memdb/client';
-import { lead } from './leader.js';
-import { acquire } from './lock.js';
-import { RateLimiter } from './rate-limiter.js';
-import { explainFailures, RunningCluster } from './running-cluster.js';
-import { UniqueIds } from './unique-ids.js';
+import { lead } from './leader.ts';
+import { acquire } from './lock.ts';
+import { RateLimiter } from './rate-limiter.ts';
+import { explainFailures, RunningCluster } from './running-cluster.ts';
+import { UniqueIds } from './unique-ids.ts';
 
 const workers = 3;
 const leaseMs = 2_000;

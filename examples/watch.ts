@@ -3,7 +3,7 @@
  * that goes on where it stopped.
  *
  *     npm start                                          # in one terminal
- *     npx tsx examples/watch.ts                          # in another
+ *     node examples/watch.ts                             # in another
  *
  * Options: --data DIR (default .memdb).
  */
@@ -13,11 +13,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '@memdb/client';
-import { Cache } from './cache.js';
-import { explainFailures, RunningCluster } from './running-cluster.js';
-import { keepTable } from './table-file.js';
+import { Cache } from './cache.ts';
+import { explainFailures, RunningCluster } from './running-cluster.ts';
+import { keepTable } from './table-file.ts';
 
-explainFailures('watch', 'usage: npx tsx examples/watch.ts [--data DIR]\n');
+explainFailures('watch', 'usage: node examples/watch.ts [--data DIR]\n');
 const { values } = parseArgs({ options: { data: { type: 'string', default: '.memdb' } } });
 const { clientUrl } = new RunningCluster('watch', values.data);
 const options = { timeoutMs: 10_000, connectTimeoutMs: 10_000 };

@@ -3,7 +3,7 @@
  * nodes are killed and started again; then compares every count with one that a single process made of the same files.
  *
  *     npm start                                          # in one terminal
- *     npx tsx examples/word-count.ts FILE...             # in another
+ *     node examples/word-count.ts FILE...                # in another
  *
  * Each add counts exactly once, however often it had to be sent, so every count must be that of the single process.
  *
@@ -13,7 +13,7 @@
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { type Client, connect, MemDbError } from '@memdb/client';
-import { explainFailures, RunningCluster } from './running-cluster.js';
+import { explainFailures, RunningCluster } from './running-cluster.ts';
 
 /** For so long an add is tried that surely had no effect, and a read: two of three nodes may be down until they start again. */
 const patienceMs = 60_000;

@@ -3,7 +3,7 @@
  * of it as you like; they count together.
  *
  *     npm start                                          # in one terminal
- *     npx tsx examples/words-server.ts                   # in another
+ *     node examples/words-server.ts                      # in another
  *
  *     curl http://127.0.0.1:3000/words/register -d '{"text":"To be, or not to be"}'
  *     curl 'http://127.0.0.1:3000/words/occurences?terms=be,or'           # {"be":2,"or":1}
@@ -14,7 +14,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 import { connect, MemDbError } from '@memdb/client';
-import { explainFailures, RunningCluster } from './running-cluster.js';
+import { explainFailures, RunningCluster } from './running-cluster.ts';
 
 explainFailures('words-server', 'usage: words-server.ts [--port N] [--data DIR]\n');
 const { values: options } = parseArgs({

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from '@memdb/client';
 import { startCluster } from '@memdb/server/testing';
-import { RATINGS_PER_MINUTE, Shop } from './shop.js';
+import { RATINGS_PER_MINUTE, Shop } from './shop.ts';
 
 const cluster = await startCluster({ nodes: 3 });
 const { clientUrl } = await cluster.createApp('shop', { memory: '16MiB' });

@@ -6,9 +6,9 @@ import { Program, repository, temporaryDirectory } from './memdb-process.js';
 /** Runs `examples/job-queue.ts` in a fresh cluster, and asserts that it kills each node and loses no job. */
 export async function assertNoJobIsLost(t: ExecutionContext, jobs: number): Promise<void> {
   const dev = await startDev(t, temporaryDirectory(t));
-  const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
-  const words = [join(repository, 'examples/job-queue.ts'), '--jobs', String(jobs), '--json'];
-  const { code, stdout, stderr } = await new Program(t, tsx, words, dev).ended;
+  const example = join(repository, 'examples/job-queue.ts');
+  const words = ['--jobs', String(jobs), '--json'];
+  const { code, stdout, stderr } = await new Program(t, example, words, dev).ended;
   t.is(code, 0, `${stdout}${stderr}`);
   const report = JSON.parse(stdout.toString());
   t.log(report);

@@ -5,7 +5,6 @@ import test from 'ava';
 import { type DevCluster, startDev, stopDev } from './dev-process.js';
 import { isAlive, Program, repository, runMemDb, temporaryDirectory } from './memdb-process.js';
 
-const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
 const example = join(repository, 'examples/load-text.ts');
 
 /** The largest declaration file of the installed TypeScript: real text that every checkout has. */
@@ -26,7 +25,7 @@ async function stopAll(dev: DevCluster): Promise<number | null> {
 test('ten thousand lines of real text survive the death of a node half-way, byte for byte', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
-  const load = await new Program(t, tsx, [example, realText(), '--json'], { directory }).ended;
+  const load = await new Program(t, example, [realText(), '--json'], { directory }).ended;
   t.is(load.code, 0, load.stderr);
   const report = JSON.parse(load.stdout.toString());
   t.log(report);
@@ -43,11 +42,11 @@ test('ten thousand lines of real text survive the death of a node half-way, byte
 test('the load-text example can be rerun, also after kills, and leaves all nodes running', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
-  const text = join(repository, 'docs/reference/commands.md');
+  const text = join(repository, 'docs/reference/counters.md');
   const running = (): number => dev.cluster().nodes.filter(({ pid }) => pid !== null).length;
   t.is((await runMemDb(t, ['kill', '2', '--yes'], { directory })).code, 0);
   for (const round of [1, 2]) {
-    const load = await new Program(t, tsx, [example, text, '--json'], { directory }).ended;
+    const load = await new Program(t, example, [text, '--json'], { directory }).ended;
     t.is(load.code, 0, `round ${round}: ${load.stderr}`);
     t.regex(JSON.parse(load.stdout.toString()).killed, /^127\.0\.0\.1:\d+$/);
     t.is(running(), 3);
@@ -58,8 +57,7 @@ test('the load-text example can be rerun, also after kills, and leaves all nodes
 test('the examples report errors without a stack trace, and use the exit codes of memdb', async (t) => {
   const directory = temporaryDirectory(t);
   const run = async (name: string, ...words: string[]): Promise<string> => {
-    const { code, stderr } = await new Program(t, tsx, [join(repository, 'examples', name), ...words], { directory })
-      .ended;
+    const { code, stderr } = await new Program(t, join(repository, 'examples', name), words, { directory }).ended;
     t.notRegex(stderr, /^ +at /m);
     return `${code} ${stderr.split('\n')[0]}`;
   };

@@ -166,7 +166,7 @@ test('the lock, leader, unique id and rate limiter recipes stay correct while tw
 
 test('the demo of the example recipes (lock, leader election and others) can be run repeatedly', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
-  const words = [join(repository, 'node_modules/tsx/dist/cli.mjs'), [join(repository, 'examples/recipes.ts')]] as const;
+  const words = [join(repository, 'examples/recipes.ts'), []] as const;
   for (const round of [1, 2]) {
     const { code, stdout, stderr } = await new Program(t, ...words, dev).ended;
     t.is(code, 0, `round ${round}: ${stderr}`);

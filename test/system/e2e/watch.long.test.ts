@@ -246,8 +246,7 @@ test('node-redis receives keyspace events in RESP3 on a connection that also run
 });
 
 test('the watch examples keep a cache and a file up to date', async (t) => {
-  const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
-  const example = new Program(t, tsx, [join(repository, 'examples/watch.ts')], { directory: dev.directory });
+  const example = new Program(t, join(repository, 'examples/watch.ts'), [], { directory: dev.directory });
   const { code, stdout, stderr } = await example.ended;
   t.is(code, 0, stderr);
   t.regex(stdout.toString(), /say red; 1 of them.*\n.*say green; 1 of them.*\n.*cake 4, tea 3\n.*\n.*has tea 5\n$/);

@@ -5,7 +5,6 @@ import test from 'ava';
 import { startDev, stopDev } from './dev-process.js';
 import { isAlive, Program, repository, runMemDb, temporaryDirectory } from './memdb-process.js';
 
-const tsx = join(repository, 'node_modules/tsx/dist/cli.mjs');
 const example = join(repository, 'examples/word-count.ts');
 const text = join(repository, 'docs/reference/counters.md');
 
@@ -25,7 +24,7 @@ test('concurrent word counts are exact while nodes are killed', async (t) => {
   t.is(next.stdout.toString(), '2\n');
 
   const files = [text, join(repository, 'docs/reference/guarantees.md')];
-  const count = await new Program(t, tsx, [example, ...files, '--json'], { directory }).ended;
+  const count = await new Program(t, example, [...files, '--json'], { directory }).ended;
   t.is(count.code, 0, count.stderr);
   const report = JSON.parse(count.stdout.toString());
   t.log(report);
