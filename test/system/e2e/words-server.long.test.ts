@@ -8,7 +8,10 @@ import { Program, repository, temporaryDirectory } from './memdb-process.js';
 test('two example servers share their word counts and report them', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t), { words: ['--nodes', '1'] });
   const example = join(repository, 'examples/words-server.ts');
-  const servers = [1, 2].map(() => new Program(t, example, ['--port', '0'], { directory: dev.directory }));
+  // One runs with plain Node.js, and one with tsx. The command tsx would kill a program that does not handle a signal within 60 ms.
+  const servers = [{}, { NODE_OPTIONS: `--import=${import.meta.resolve('tsx')}` }].map(
+    (environment) => new Program(t, example, ['--port', '0'], { directory: dev.directory, environment }),
+  );
   const urls = await Promise.all(servers.map(async (one) => (await one.printed(/http:\S+/))[0]));
   const register = async (url: string, body: string): Promise<unknown> =>
     await (await fetch(`${url}/words/register`, { method: 'POST', body })).json();
