@@ -1,5 +1,5 @@
 /** An example of each call in the guarantees, with the data that it works on. */
-import { type Client, type Lock, queue, type Space, table } from '@memdb/client';
+import { type Client, keyOf, type Lock, queue, type Space, table } from '@memdb/client';
 import { all } from '../client/support/client-stage.js';
 
 /** Where one example runs. It has the keys that begin with `key`, and the space of that name, to itself. */
@@ -236,6 +236,12 @@ const tables: Examples = {
   },
 };
 
+const unindexedRows: Examples = {
+  fill: ({ space }) => space.setMany(MANY.map((id) => [keyOf('row', id), '{"n":1}'])),
+  state: ({ space }) => space.size(),
+  writes: { 'rows.prepare': (at) => rows(at).prepare() },
+};
+
 /** What the `fill` of a place has made, by the place's key. */
 const failedJobs = new Map<string, string>();
 const terms = new Map<string, { readonly term: Lock; resign(): Promise<void> }>();
@@ -281,7 +287,7 @@ const periods: Examples = {
 
 export const EXAMPLES: readonly Examples[] = [
   ...[values, absentKeys, twoKeys, manyKeys, expiringSpaces, expiringHashes, hashes, sets, sortedSets, lists],
-  ...[counters, tables, queues, elections, periods],
+  ...[counters, tables, unindexedRows, queues, elections, periods],
 ];
 
 async function* keysByPages({ db, key }: Place): AsyncIterable<unknown> {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Client } from '@memdb/client';
+import type { Client, Lock } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
-import { all, clientOn, pass, withClient } from '../client/support/client-stage.js';
+import { all, clientOn, cutOff, failureOf, pass, withClient } from '../client/support/client-stage.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { CELLS } from './guarantees.js';
 import { EXAMPLES, type Examples, LOOPS, type Place } from './guarantees-examples.js';
@@ -106,4 +106,22 @@ test('a second call changes nothing exactly if the write is safe to repeat', (t)
     t.notDeepEqual(once, before, call);
     await run(place);
     return isDeepStrictEqual(await state(place), once);
+  }));
+
+test('a call for a lock that has failed as unknown can be repeated', (t) =>
+  checkCells(t, 'G', 3, async ({ call, place: { db, key }, others: [other], cluster }) => {
+    const calls: Record<string, (timeoutMs: number) => Promise<Lock | undefined>> = {
+      lock: (timeoutMs) => db.lock(key, { timeoutMs }),
+      tryLock: (timeoutMs) => db.tryLock(key, { timeoutMs }),
+      'election.campaign': (timeoutMs) => db.election(key).campaign('me', { timeoutMs }),
+    };
+    await (await db.lock(key)).release();
+    cutOff(cluster, 'client', true);
+    t.regex(await failureOf(calls[call](100)), /^\S+ unknown/, call);
+    cluster.world.heal();
+    await pass(cluster, 1000);
+    const lock = await calls[call](20_000);
+    const isHeld = lock?.isHeld() === true;
+    await lock?.release();
+    return isHeld && !(await other.db.contains(key));
   }));
