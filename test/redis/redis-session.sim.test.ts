@@ -138,7 +138,7 @@ test('a script does not begin while an earlier read of its connection is unanswe
     ['EVAL', SWAP, '1', 'key', 'after'],
   ]);
   await world.play(world.nowMs + 20);
-  t.is(cluster.node('n1').replication?.reads.pending, 1);
+  t.is(cluster.node('n1').replication?.batchReads.pending, 1);
   for (const name of ['n2', 'n3']) world.resume(name);
   await stage.until(() => replies.length === 2);
   t.deepEqual(replies, ['$6\r\nbefore\r\n', '$6\r\nbefore\r\n']);
