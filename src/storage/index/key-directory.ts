@@ -210,7 +210,7 @@ export class KeyDirectory {
     const held = index.lastFoundLocation(hash);
     if (held === 0) {
       index.insertAtFoundSlot(segments.locationOf(segment, offset));
-      this.#accountAddedRecord(partition, hash, kind, view, offset);
+      this.#accountAddedRecord(partition, hash, kind, view, offset, view, 0);
       this.listener?.onAdded(segment, offset);
     } else {
       const heldSegment = segments.segmentAt(held);
@@ -236,8 +236,8 @@ export class KeyDirectory {
         const goneMs = deletedOrExpiredAtMs(kindOf(heldKindLength), heldView, heldOffset);
         if (goneMs > 0 && kind <= RecordKind.serial && goneMs !== deletedOrExpiredAtMs(kind, view, offset))
           this.onExpiringValueGone(partition, goneMs, heldView, heldOffset);
-        this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
-        this.#accountAddedRecord(partition, hash, kind, view, offset);
+        const heldRoot = this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
+        this.#accountAddedRecord(partition, hash, kind, view, offset, heldView, heldRoot);
       }
       if (counter <= this.watermarks.highestLamportCounter && this.#isBelowPurgeWatermark(partition, view, offset)) {
         versions.hasLateArrival[partition] = 1;
@@ -379,13 +379,10 @@ export class KeyDirectory {
     if (!this.index.findSlotPointingTo(hash, location)) return;
     this.index.eraseFoundKey();
     const { segments } = this;
-    this.listener?.onErased(segments.segmentAt(location), segments.offsetAt(location), hash);
-    this.#accountRemovedRecord(
-      segments.segmentAt(location),
-      segments.offsetAt(location),
-      this.index.foundPartition,
-      hash,
-    );
+    const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
+    this.listener?.onErased(segment, offset, hash);
+    const root = this.#accountRemovedRecord(segment, offset, this.index.foundPartition, hash);
+    if (root !== 0) this.pages.removeReferencesOfRoot(segment.view, root);
   }
 
   /**
@@ -519,20 +516,36 @@ export class KeyDirectory {
     else if (deletedOrExpiredAtMs(kind, view, offset) !== NEVER_EXPIRES) segment.expiringBytes += bytes;
   }
 
-  /** Updates the digests and key counts for a record that was added to the index. */
-  #accountAddedRecord(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
+  /** Updates the digests and key counts for a record that was added to the index. Unless it is 0, `heldRoot` loses its pages. */
+  #accountAddedRecord(
+    partition: number,
+    hash: number,
+    kind: number,
+    view: DataView,
+    offset: number,
+    heldView: DataView,
+    heldRoot: number,
+  ): void {
     this.versions.add(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, 1);
     this.applications.count(partition, view, offset, 1);
     this.forgettable.note(partition, kind, view, offset, 1);
     const root = kind === RecordKind.serial ? collectionRootOffset(view, offset) : 0;
-    if (root === 0) return;
+    const { pages } = this;
+    if (root === 0) {
+      if (heldRoot !== 0) pages.removeReferencesOfRoot(heldView, heldRoot);
+      return;
+    }
     this.census.queues.count(partition, view, offset, root, 1);
-    if (this.pages.isCountingReferences) this.pages.addReferencesOfRoot(hash, view, root);
+    if (heldRoot !== 0) pages.replaceReferencesOfRoot(hash, heldView, heldRoot, view, root);
+    else if (pages.isCountingReferences) pages.addReferencesOfRoot(hash, view, root);
   }
 
-  /** Updates the digests and key counts for a record that was removed from the index, and marks the record dead. */
-  #accountRemovedRecord(segment: Segment, offset: number, partition: number, hash: number): void {
+  /**
+   * Updates the digests and key counts for a record that was removed from the index, and marks the record dead. Returns the offset of its
+   * root if that has references to pages, which the caller must remove; otherwise 0.
+   */
+  #accountRemovedRecord(segment: Segment, offset: number, partition: number, hash: number): number {
     const { view } = segment;
     const kind = segment.kindAt(offset);
     this.versions.remove(partition, hash, kind, view, offset);
@@ -542,13 +555,12 @@ export class KeyDirectory {
     this.changedLocks.note(kind, segment, offset);
     const root = kind === RecordKind.serial ? collectionRootOffset(view, offset) : 0;
     if (root !== 0) this.census.queues.count(partition, view, offset, root, -1);
-    if (root !== 0 && this.pages.isCountingReferences) {
-      // A flipped bit in the name of a page would free another one.
-      verifyRecord(segment, offset);
-      this.pages.removeReferencesOfRoot(view, root);
-    }
+    const hasReferences = root !== 0 && this.pages.isCountingReferences;
+    // A flipped bit in the name of a page would free another one.
+    if (hasReferences) verifyRecord(segment, offset);
     this.#adjustTombstoneBytes(segment, offset, 1);
     segment.markDead(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
+    return hasReferences ? root : 0;
   }
 
   /**

@@ -239,8 +239,41 @@ export class Pages {
   addReferencesOfRoot(hash: number, view: DataView, start: number): void {
     if (!this.hasAllDescendantPages(view, start)) throw new Error('a root was stored without all of its pages');
     this.#adjustChildReferenceCounts(view, start, REFERENCE_COUNT_UNIT);
+    this.#unpinReachedPages(hash);
+  }
+
+  #unpinReachedPages(hash: number): void {
     const pinned = this.#pinned.size === 0 ? undefined : this.#pinned.get(hash);
     if (pinned !== undefined) this.#unpinPages(hash, pinned, 2 * REFERENCE_COUNT_UNIT);
+  }
+
+  /**
+   * Like `hasAllDescendantPages`, for a root that is to replace the stored one at `heldView[held]`. A write leaves most children in their
+   * places, and those are whole. Hot path.
+   */
+  hasAllPagesOfNextRoot(heldView: DataView, held: number, view: DataView, start: number): boolean {
+    const heldEnd = contentsOffset(heldView, held);
+    for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES) {
+      const heldAt = held + at - start;
+      if (heldAt < heldEnd && isSameName(heldView, heldAt, view, at)) continue;
+      if (!this.#isSubtreeComplete(view, at, undefined, 0)) return false;
+    }
+    return true;
+  }
+
+  /** Like `removeReferencesOfRoot` and then `addReferencesOfRoot`, but looks up no child that keeps its place. Hot path. */
+  replaceReferencesOfRoot(hash: number, heldView: DataView, held: number, view: DataView, start: number): void {
+    const heldBytes = contentsOffset(heldView, held) - held;
+    const bytes = contentsOffset(view, start) - start;
+    for (let at = CHILD_COUNT_BYTES; at < bytes || at < heldBytes; at += PAGE_NAME_BYTES) {
+      if (at < bytes && at < heldBytes && isSameName(heldView, held + at, view, start + at)) continue;
+      if (at < heldBytes) this.#adjustReferenceCount(heldView, held + at, -REFERENCE_COUNT_UNIT);
+      if (at >= bytes) continue;
+      if (!this.#isSubtreeComplete(view, start + at, undefined, 0))
+        throw new Error('a root was stored without all of its pages');
+      this.#adjustReferenceCount(view, start + at, REFERENCE_COUNT_UNIT);
+    }
+    this.#unpinReachedPages(hash);
   }
 
   /** Decrements the reference counts of the pages that a replaced or erased tree root points to. Hot path. */
@@ -249,13 +282,20 @@ export class Pages {
   }
 
   #adjustChildReferenceCounts(view: DataView, start: number, change: number): void {
+    for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES)
+      this.#adjustReferenceCount(view, at, change);
+  }
+
+  #adjustReferenceCount(view: DataView, nameAt: number, change: number): void {
     const table = this.#table;
-    for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES) {
-      if (!table.findAt(view, at)) throw new Error('a page was freed while it had a reference');
-      table.state += change;
-      if (table.state < REFERENCE_COUNT_UNIT)
-        this.#unreferenced.push(view.getInt32(at, true), view.getInt32(at + 4, true), view.getInt32(at + 8, true));
-    }
+    if (!table.findAt(view, nameAt)) throw new Error('a page was freed while it had a reference');
+    table.state += change;
+    if (table.state < REFERENCE_COUNT_UNIT)
+      this.#unreferenced.push(
+        view.getInt32(nameAt, true),
+        view.getInt32(nameAt + 4, true),
+        view.getInt32(nameAt + 8, true),
+      );
   }
 
   #pinFoundPage(view: DataView, offset: number): PinnedPages {
@@ -428,4 +468,12 @@ export class Pages {
     segment.markDead(offset, segment.recordSizeAt(offset));
     this.recordBytes -= segment.recordSizeAt(offset);
   }
+}
+
+function isSameName(one: DataView, oneAt: number, other: DataView, otherAt: number): boolean {
+  return (
+    one.getInt32(oneAt + 4, true) === other.getInt32(otherAt + 4, true) &&
+    one.getInt32(oneAt + 8, true) === other.getInt32(otherAt + 8, true) &&
+    one.getInt32(oneAt, true) === other.getInt32(otherAt, true)
+  );
 }

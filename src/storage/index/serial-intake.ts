@@ -68,9 +68,10 @@ export class IncomingPaxosStates {
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
     const held = this.#directory.locate(hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at), namespace);
     if (!proposal.isVote) return false;
-    if (proposal.hasRoot && !this.#directory.pages.hasAllDescendantPages(view, collectionRootOffset(view, at)))
-      return false;
+    const { pages } = this.#directory;
+    const root = proposal.hasRoot ? collectionRootOffset(view, at) : 0;
     if (held === 0) {
+      if (root !== 0 && !pages.hasAllDescendantPages(view, root)) return false;
       const isAboveWatermark = proposal.acceptedCounter >= watermarks.serialCounters[index.foundPartition];
       return isAboveWatermark && proposal.baseContent === SerialContent.never;
     }
@@ -78,6 +79,14 @@ export class IncomingPaxosStates {
     const offset = segments.offsetAt(held);
     if (proposal.baseContent !== NO_BASE || !isPaxosRecordKind(segment.kindAt(offset))) return false;
     verifyRecord(segment, offset);
+    if (root !== 0) {
+      const heldRoot = collectionRootOffset(segment.view, offset);
+      const isWhole =
+        heldRoot === 0
+          ? pages.hasAllDescendantPages(view, root)
+          : pages.hasAllPagesOfNextRoot(segment.view, heldRoot, view, root);
+      if (!isWhole) return false;
+    }
     const own = readPaxosHeaderIntoScratch(segment.view, offset);
     return (
       own.promisedCounter === proposal.acceptedCounter &&
