@@ -4,6 +4,7 @@ import { transferOf } from './coordination-libraries.js';
 import { valueText } from './key-space.js';
 import type { ClientLibrary, Structures } from './library-calls.js';
 import { PAIRED_LOADS, type PairedLoad } from './paired-calls.js';
+import { TENANT_LOADS } from './tenant-calls.js';
 
 /** A load of a client library. Both functions take the index of a key, and reject after a wrong answer. */
 interface Calls {
@@ -76,7 +77,9 @@ export const STRUCTURE_CALLS: Readonly<Record<string, CallsOf>> = {
   hash: ofStructures((db, key) => db.setField(key, FIELDS[Math.floor(Math.random() * FIELDS.length)], VALUE)),
   lock: ofStructures((db, key) => db.lock(key)),
   election: ofStructures((db, key) => db.lead(key)),
-  ...Object.fromEntries(Object.entries(PAIRED_LOADS).map(([name, load]) => [name, ofPair(load)])),
+  ...Object.fromEntries(
+    Object.entries({ ...PAIRED_LOADS, ...TENANT_LOADS }).map(([name, load]) => [name, ofPair(load)]),
+  ),
   transaction: ofStructures((db, key) => db.transfer(key, `${key}+`)),
 };
 

@@ -66,8 +66,16 @@ async function openValkey(url: string): Promise<ClientLibrary> {
     assert.equal(await write('set', key, token, 'NX', 'PX', `${LEASE_MS}`), 'OK');
     assert.equal(await write('evalsha', release, '1', key, token), 1);
   };
-  const durable = { redis, write };
   const idle: Redis[] = [];
+  const transfer = async (from: string, to: string): Promise<void> => {
+    // `WATCH` belongs to a connection, so each open transaction has its own.
+    const own = idle.pop() ?? new Redis(url);
+    const [, [left, got]] = await Promise.all([own.watch(from, to), own.mget(from, to)]);
+    const commands = [['multi'], ['mset', from, Number(left) - 1, to, Number(got) + 1], ['exec']];
+    assert.ok((await runDurably(own.pipeline(commands)))[2], 'a transaction has met a conflict');
+    idle.push(own);
+  };
+  const durable = { redis, write, transfer };
   return {
     set: (key, value) => write('set', key, value),
     get: (key) => redis.get(key),
@@ -84,14 +92,7 @@ async function openValkey(url: string): Promise<ClientLibrary> {
       lock,
       lead: lock,
       run: (pair, key) => pair.valkey(durable, key),
-      async transfer(from, to) {
-        // `WATCH` belongs to a connection, so each open transaction has its own.
-        const own = idle.pop() ?? new Redis(url);
-        const [, [left, got]] = await Promise.all([own.watch(from, to), own.mget(from, to)]);
-        const commands = [['multi'], ['mset', from, Number(left) - 1, to, Number(got) + 1], ['exec']];
-        assert.ok((await runDurably(own.pipeline(commands)))[2], 'a transaction has met a conflict');
-        idle.push(own);
-      },
+      transfer,
     },
   };
 }

@@ -9,11 +9,11 @@ import type { ClientLibrary } from './library-calls.js';
 const NOT_MEASURED = { quorumGet: () => assert.fail('not measured'), cas: () => assert.fail('not measured') };
 
 /** Each request in flight has a connection to itself. */
-export function openHttp(url: string): ClientLibrary {
+export function httpSenderOf(url: string): (method: string, path: string, body: string) => Promise<string> {
   const { hostname, port, username } = new URL(url);
   const idle: Socket[] = [];
   const open = (): Socket => connect({ host: hostname, port: Number(port), noDelay: true }).setEncoding('latin1');
-  const send = (method: string, key: string, body: string): Promise<string> =>
+  return (method, path, body) =>
     new Promise((resolve, reject) => {
       let socket = idle.pop() ?? open();
       while (!socket.writable) socket = idle.pop() ?? open();
@@ -28,9 +28,17 @@ export function openHttp(url: string): ClientLibrary {
       };
       const headers = `Host: ${hostname}\r\nAuthorization: Bearer ${username}\r\nContent-Length: ${body.length}`;
       socket.on('data', onData).on('error', reject);
-      socket.write(`${method} /v1/kv/${key} HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
+      socket.write(`${method} ${path} HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
     });
-  return { ...NOT_MEASURED, set: (key, value) => send('PUT', key, value), get: (key) => send('GET', key, '') };
+}
+
+export function openHttp(url: string): ClientLibrary {
+  const send = httpSenderOf(url);
+  return {
+    ...NOT_MEASURED,
+    set: (key, value) => send('PUT', `/v1/kv/${key}`, value),
+    get: (key) => send('GET', `/v1/kv/${key}`, ''),
+  };
 }
 
 /** MemDB's `Set` and etcd's `Put` have the same first fields. The path of the URL names the method. */

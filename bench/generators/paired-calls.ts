@@ -7,6 +7,7 @@ import { valueText } from './key-space.js';
 export interface DurableRedis {
   readonly redis: Redis;
   write(command: string, ...words: string[]): Promise<unknown>;
+  transfer(from: string, to: string): Promise<unknown>;
 }
 
 /** A call of MemDB's client, and what a program does for the same end with ioredis. Each rejects after a wrong answer. */

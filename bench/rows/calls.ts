@@ -48,13 +48,21 @@ const CALLS: Readonly<Record<string, Load>> = {
   'large-sorted-add': [{ call: 'large-sorted-add' }, 1, 'add in a sorted set of 100,000'],
   lock: [{ call: 'lock' }, 1, 'lock and release'],
   election: [{ call: 'election' }, 1, 'campaign and resign'],
-  transaction: [{ call: 'transaction' }, 1, 'a transaction of two keys'],
-  get: [{ call: 'get' }, 1.3],
+  transaction: [{ call: 'transaction' }, 1, 'a transaction in an atomic database'],
+  get: [{ call: 'get' }, 1.7],
   'quorum-get': [{ call: 'quorum-get' }, 0.8, 'quorumGet'],
   'serial-get': [{ call: 'serial-get' }, 0.9, 'a serial get'],
   'atomic-get': [{ call: 'atomic-get' }, 0.9, 'get in an atomic database'],
   'atomic-set': [{ call: 'atomic-set' }, 1, 'set in an atomic database'],
-  'space-get': [{ call: 'space-get' }, 0.9, 'get in a space'],
+  'space-get': [{ call: 'space-get' }],
+  'small-tenant-get': [{ call: 'small-tenant-get' }, 1, 'get in a space of five keys'],
+  'tenant-get': [{ call: 'tenant-get' }, 0.8, 'get in a space'],
+  'tenant-set': [{ call: 'tenant-set' }, 1, 'set of the same key in a space'],
+  'tenant-set-any': [{ call: 'tenant-set-any' }, 1, 'set of any key in a space'],
+  'small-tenant-transfer': [{ call: 'small-tenant-transfer' }, 2, 'a transaction in a space of five keys'],
+  'tenant-transfer': [{ call: 'tenant-transfer' }, 1.2, 'a transaction of the same two keys'],
+  'tenant-transfer-any': [{ call: 'tenant-transfer-any' }, 1.2, 'a transaction of any two keys'],
+  'large-tenant-transfer': [{ call: 'large-tenant-transfer' }, 1, 'the same in one space of 100,000'],
   'get-many': [{ call: 'get-many', callers: 8 }, 1, 'getMany of 100 keys'],
   'set-many': [{ call: 'set-many', callers: 8 }, 1, 'setMany of 100 keys'],
   'delete-many': [{ call: 'delete-many', callers: 8 }, 1.2, 'setMany, then deleteMany'],
@@ -114,8 +122,8 @@ export const calls: Part = {
       const [{ call, front, isJava, isBesideTypeScript }] = LOADS[load];
       const able = stores.filter(({ library, checkout }) => {
         if (call === 'hot-update') return library === 'memdb';
-        // The other build may be from before spaces, and its Java client is not built.
-        if ((call === 'space-get' || isJava) && checkout !== undefined) return false;
+        // The Java client of the other build is not built.
+        if (isJava && checkout !== undefined) return false;
         return library !== 'etcd3' || !(call in STRUCTURE_CALLS);
       });
       const sides = isBesideTypeScript ? [stores[0], { ...stores[0], name: TYPESCRIPT }] : able;

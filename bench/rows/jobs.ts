@@ -111,7 +111,7 @@ async function measureRates(context: Context): Promise<void> {
     }).finally(() => graphile.stop());
     const title = `jobs in ${TENANTS.toLocaleString('en')} spaces`;
     context.rows.push(
-      rowOfRounds(title, 'BullMQ', { memdb: many, peer: bullmq }, atLeast(1.25)),
+      rowOfRounds(title, 'BullMQ', { memdb: many, peer: bullmq }, atLeast(1.5)),
       rowOfRounds('jobs in one space', 'BullMQ', { memdb: one, peer: bullmq }, atLeast(2)),
       rowOfRounds(`${title} / graphile-worker`, 'graphile-worker', { memdb: many, peer: postgres }, atLeast(5)),
     );

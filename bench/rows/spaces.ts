@@ -11,6 +11,7 @@ import { openLibrary } from '../generators/client-libraries.js';
 import { transferOf } from '../generators/coordination-libraries.js';
 import { startScaleLoad } from '../generators/generator-handle.js';
 import { keyText } from '../generators/key-space.js';
+import { SMALL_TENANT, TENANT } from '../generators/tenant-calls.js';
 import { withCluster } from '../peers/cluster-client.js';
 import { type Fleet, startMemdbFleet } from '../peers/fleet.js';
 import { type MemdbPeer, memdbMetric, memdbTotal } from '../peers/memdb.js';
@@ -20,8 +21,10 @@ import { inAlternation } from './rounds.js';
 import { atLeast, atMost, rowOfCpu, rowOfFigures, rowOfRounds } from './row.js';
 import { closedLoops, type Loaded, runRound } from './scale.js';
 
-const [TENANTS, IDLE_TENANTS] = [5000, 1_000_000];
+const [TENANTS, IDLE_TENANTS] = [1000, 1_000_000];
 const CALLERS = 64;
+/** So many keys are being stored at once. */
+const FILLED_KEYS = 5000;
 const WARM_SECONDS = 10;
 /** Those of each node in the row for twelve. */
 const CORES = '0.1';
@@ -29,14 +32,6 @@ const CORES = '0.1';
 const [LIMITED_SECONDS_MIN, LIMITED_DEPTH] = [2, 16];
 const KEYS_OF_GENERATOR = 100_000_000;
 
-/** The names and values have 102 bytes together. */
-const TENANT: readonly [string, string][] = Object.entries({
-  name: 'Acme Tea and Coffee Trading Ltd.',
-  plan: 'enterprise',
-  owner: 'ada.king@example.com',
-  checking: '100000',
-  savings: '100000',
-});
 const nameOf = (tenant: number): string => `tenant:${tenant}`;
 
 const LOADS = {
@@ -59,8 +54,8 @@ function tenantsOf({ options }: Context): number {
   return Math.min(TENANTS, options.keys ?? TENANTS);
 }
 
-function createTenants(db: Client, count: number): Promise<void> {
-  return inTurns(count, (tenant) => db.space(nameOf(tenant)).setMany(TENANT));
+function createTenants(db: Client, count: number, keys: typeof TENANT): Promise<void> {
+  return inTurns(count, (tenant) => db.space(nameOf(tenant)).setMany(keys), FILLED_KEYS / keys.length);
 }
 
 function warmed(context: Context): Context {
@@ -68,12 +63,12 @@ function warmed(context: Context): Context {
 }
 
 function measureSize(context: Context): Promise<void> {
-  assert.equal(TENANT.flat().join('').length, 102);
+  assert.equal(SMALL_TENANT.flat().join('').length, 102);
   return withCluster(context, 'spaces-size', async (db, memdb) => {
     const count = tenantsOf(context);
     const live = () => memdbTotal(memdb, 'record_bytes{use="live"}');
     const before = await live();
-    await createTenants(db, count);
+    await createTenants(db, count, SMALL_TENANT);
     // The third replica may be behind.
     while ((await memdbTotal(memdb, 'serial_keys')) < count * memdb.pids.length) await sleep(100);
     const bytes = ((await live()) - before) / memdb.pids.length / count;
@@ -102,11 +97,15 @@ async function measureTransactions(context: Context): Promise<void> {
   const valkey = await startReplicatedValkey(context.children);
   const redis = await openLibrary('ioredis', `redis://127.0.0.1:${valkey.ports[0]}`);
   const keysOf = (name: string) => TENANT.map(([key, value]) => [`${name}:${key}`, value] as const);
-  await inTurns(count, (tenant) => Promise.all(keysOf(nameOf(tenant)).map(([key, value]) => redis.set(key, value))));
+  await inTurns(
+    count,
+    (tenant) => Promise.all(keysOf(nameOf(tenant)).map(([key, value]) => redis.set(key, value))),
+    FILLED_KEYS / TENANT.length,
+  );
   const [memdb, atomic, peer] = await withCluster(context, 'spaces-transactions', (db, { pids }) =>
     withCluster(context, 'spaces-atomic', async (other, { pids: otherPids }) => {
-      await createTenants(db, count);
-      await inTurns(count, (tenant) => other.atomic().setMany(keysOf(nameOf(tenant))));
+      await createTenants(db, count, TENANT);
+      await inTurns(count, (tenant) => other.atomic().setMany(keysOf(nameOf(tenant))), FILLED_KEYS / TENANT.length);
       const sides = [
         transfersOf(count, pids, (name) => db.space(name).transaction(transferOf('checking', 'savings'))),
         transfersOf(count, otherPids, (name) =>
@@ -148,9 +147,9 @@ async function measureIdle(context: Context): Promise<void> {
         context,
         'spaces-idle-values',
         async (other, ofValues) => {
-          const value = JSON.stringify(Object.fromEntries(TENANT));
+          const value = JSON.stringify(Object.fromEntries(SMALL_TENANT));
           await inTurns(count, (tenant) => other.set(nameOf(tenant), value));
-          await createTenants(db, count);
+          await createTenants(db, count, SMALL_TENANT);
           await sleep(2000 * warmSeconds);
           const meters = [ofSpaces, ofValues].map(({ pids }) => startCpuMeter(pids));
           await sleep(1000 * warmSeconds);
@@ -158,7 +157,7 @@ async function measureIdle(context: Context): Promise<void> {
           const [heap, heapOfValues] = await Promise.all(
             [ofSpaces, ofValues].map((memdb, at) => largestHeapOf(memdb, inspectors[at])),
           );
-          const title = `${count.toLocaleString('en')} idle spaces`;
+          const title = `${count.toLocaleString('en')} idle spaces of five keys`;
           context.rows.push(
             rowOfFigures(`${title}: CPU time in a second`, 'milliseconds', 'as many values', ours, theirs, atMost(1.2)),
             rowOfFigures(`${title}: the largest heap`, 'MiB', 'as many values', heap, heapOfValues, atMost(1.2)),
@@ -207,7 +206,7 @@ async function measureGrowth(context: Context): Promise<void> {
   );
   for (const one of sides.flatMap(({ generators }) => generators)) await one.stop();
   await Promise.all([three.stop(), twelve.stop()]);
-  const title = `transactions on twelve nodes with ${CORES} cores each`;
+  const title = `transactions in spaces of two keys on twelve nodes with ${CORES} cores each`;
   context.rows.push(
     rowOfRounds(`${title}, a client for each copyset`, 'three nodes', { memdb, peer }, atLeast(3.4)),
     rowOfRounds(`${title}, each client in all spaces`, 'three nodes', { memdb: ofScattered, peer }),

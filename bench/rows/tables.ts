@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { type Client, keyOf, type Space, table } from '@memdb/client';
+import { type Client, keyOf, queue, type Space, table } from '@memdb/client';
 import { z } from 'zod';
 import { type Context, type Part, partOfLoads } from '../context.js';
 import { type Caller, inTurns, roundsOf } from '../generators/callers.js';
+import { httpSenderOf } from '../generators/front-libraries.js';
 import { withCluster } from '../peers/cluster-client.js';
+import { startManager } from '../peers/fronts.js';
 import { type PostgresPeer, withPostgres } from '../peers/postgres.js';
 import { atLeast, atMost, rowOfCpu, rowOfRounds } from './row.js';
 
@@ -25,10 +27,14 @@ const ticketOf = (id: number, status: number): z.infer<typeof Ticket> => ({
 const spaceOf = (db: Client, tenant: number): Space => db.space(`tenant:${tenant}`);
 
 export const tables: Part = {
-  ...partOfLoads('rows with two indexes: pages and updates beside PostgreSQL, and a page of a large space', {
-    postgres: besidePostgres,
-    large: inLargeSpace,
-  }),
+  ...partOfLoads(
+    'rows with two indexes: pages and updates beside PostgreSQL, a page of a large space, and the calls of spaces through HTTP',
+    {
+      postgres: besidePostgres,
+      large: inLargeSpace,
+      http: throughHttp,
+    },
+  ),
   takesOther: false,
 };
 
@@ -113,5 +119,50 @@ function inLargeSpace(context: Context): Promise<void> {
     const [memdb, peer] = await roundsOf(context, sizes.map(pagesOf), CALLERS);
     const title = `CPU time of a page anywhere among ${sizes[0].toLocaleString('en')} rows`;
     context.rows.push(rowOfCpu(title, 'among 1,000', { memdb, peer }, atMost(2)));
+  });
+}
+
+/** Each call through the manager, beside the same one of the TypeScript client. */
+function throughHttp(context: Context): Promise<void> {
+  const tenants = Math.min(TENANTS, context.options.keys ?? TENANTS);
+  return withCluster(context, 'tables-http', async (db, memdb) => {
+    const { http, child } = await startManager(context.children, memdb);
+    assert.ok(http && child);
+    const send = httpSenderOf(http);
+    const inSpace = (method: string, path: string, tenant: number, body: unknown): Promise<string> =>
+      send(method, `${path}?space=tenant:${tenant}`, JSON.stringify(body));
+    const compare = async (title: string, viaHttp: Caller['call'], viaClient: Caller['call']): Promise<void> => {
+      const sides = [
+        { pids: memdb.pids.concat(child.pid ?? []), call: viaHttp },
+        { pids: memdb.pids, call: viaClient },
+      ];
+      const [ours, peer] = await roundsOf(context, sides, CALLERS);
+      context.rows.push(rowOfRounds(`${title} through HTTP`, 'TypeScript', { memdb: ours, peer }));
+    };
+    await inTurns(tenants, (tenant) => fillSpace(spaceOf(db, tenant), ROWS), CALLERS);
+    const query = { table: 'ticket', fields: ['status', 'createdAt'], values: ['open'], reverse: true, limit: PAGE };
+    await compare(
+      `a page of ${PAGE} rows by an index`,
+      async () =>
+        assert.equal(
+          JSON.parse(await inSpace('POST', '/v1/indexes/query', randomInt(tenants), query)).rows.length,
+          PAGE,
+        ),
+      () => readPage(spaceOf(db, randomInt(tenants))),
+    );
+    await compare(
+      'a write that moves a row in one index',
+      movesOf(tenants, (tenant, id, status) =>
+        inSpace('PUT', `/v1/kv/${encodeURIComponent(keyOf('ticket', id))}`, tenant, ticketOf(id, status)),
+      ),
+      movesOf(tenants, (tenant, id, status) => spaceOf(db, tenant).table(tickets).set(id, ticketOf(id, status))),
+    );
+    const mails = queue('mails');
+    await compare(
+      'enqueue',
+      () => inSpace('POST', '/v1/jobs/mails', randomInt(tenants), { data: { to: 'ada' } }),
+      () => spaceOf(db, randomInt(tenants)).enqueue(mails, { to: 'ada' }),
+    );
+    await context.children.stop(child);
   });
 }
