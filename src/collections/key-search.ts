@@ -7,7 +7,7 @@
 const BYTES_PER_WORD = 6;
 const WORDS_MAX = 6;
 /** Smaller nodes, and those that are searched less often, do not repay their words. */
-const [KEYS_MIN, SEARCHES_MIN] = [8, 3];
+const [KEYS_MIN, SEARCHES_MIN] = [8, 48];
 const COMPARED_IN_LOOP_MAX = 32;
 
 /** What a search needs of a node. */
@@ -98,7 +98,7 @@ export function onKeysChanged(node: SearchedNode): void {
 }
 
 /** Like `searchNode`. V8's own comparison is four times slower for keys that were cut from a page. */
-function searchKeys(keys: readonly string[], key: string): number {
+export function searchKeys(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
   // How much the key shares with those before `low` and at `high`. All between them have the lesser in common.

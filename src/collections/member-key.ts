@@ -9,6 +9,13 @@ export function memberHash(member: string): number {
   return hash;
 }
 
+/** Like `memberHash`, of `bytes[from, to)`. */
+export function memberHashAt(bytes: Uint8Array, from: number, to: number): number {
+  let hash = 0x811c9dc5;
+  for (let at = from; at < to; at++) hash = Math.imul(hash ^ bytes[at], 0x01000193);
+  return hash;
+}
+
 export function hashText(hash: number): string {
   return String.fromCharCode(hash >>> 24, (hash >>> 16) & 255, (hash >>> 8) & 255, hash & 255);
 }

@@ -1,8 +1,9 @@
 import { textBytes, viewOf } from '@memdb/protocol';
 import { PAGES_CACHED_MAX } from '../model/limits.js';
-import { latin1Of, PAGE_NAME_BYTES, type Page, type PagePlace } from '../model/page.js';
+import { contentsOffset, latin1Of, PAGE_NAME_BYTES, type Page, type PagePlace } from '../model/page.js';
 import { TwoGenerations } from '../model/two-generations.js';
 import { PAGE_BYTES } from './limits.js';
+import { StoredSearch } from './stored-search.js';
 import {
   CHILDLESS_PAGE_PREFIX,
   type LeafValue,
@@ -55,8 +56,14 @@ export class PageReader {
   unlogged: readonly Page[] = [];
   /** Only a thread has this. */
   early: EarlyPages | undefined = undefined;
+  readonly search: StoredSearch = new StoredSearch((words, place) => {
+    this.work.spent += WORK_COSTS.searchedPage;
+    return this.#source.locate?.(words, 0, place, true) === true;
+  });
   readonly #source: PageSource;
   #nodes: TwoGenerations<string, TreeNode>;
+  /** In `searchingNeighbours`: the name of the leaf at which `search` is, or nothing. */
+  #searchedLeaf: string | undefined = undefined;
   #copies: TwoGenerations<string, Uint8Array> | undefined;
 
   constructor(source: PageSource, cachedMax: number = PAGES_CACHED_MAX) {
@@ -65,10 +72,39 @@ export class PageReader {
   }
 
   node(name: string): TreeNode {
-    let node = this.#nodes.get(name);
+    return this.#nodes.get(name) ?? this.#decoded(name);
+  }
+
+  /**
+   * Like `node`, for a search of one key. For a leaf that is not cached it returns undefined, and puts `search` there: a leaf is seldom
+   * searched often enough to repay its decoding.
+   */
+  nodeToSearch(name: string): TreeNode | undefined {
+    const { search } = this;
+    if (name === this.#searchedLeaf) {
+      search.at = contentsOffset(search.place.view, search.place.start);
+      return undefined;
+    }
+    const node = this.#nodes.get(name);
     if (node !== undefined) return node;
+    const isLeaf = search.enterPage(name) && search.isAtLeaf;
+    if (this.#searchedLeaf !== undefined) this.#searchedLeaf = isLeaf ? name : '';
+    return isLeaf ? undefined : this.#decoded(name);
+  }
+
+  /** Runs searches for keys of which many share a leaf with the one before. No page may be stored or freed meanwhile. */
+  searchingNeighbours<Result>(run: () => Result): Result {
+    this.#searchedLeaf = '';
+    try {
+      return run();
+    } finally {
+      this.#searchedLeaf = undefined;
+    }
+  }
+
+  #decoded(name: string): TreeNode {
     const body = this.body(name);
-    node = decodeNode(body);
+    const node = decodeNode(body);
     if (body.length <= CACHED_PAGE_BYTES_MAX) this.#nodes.set(name, node);
     return node;
   }

@@ -28,7 +28,7 @@ export const INNER_ENTRY_OVERHEAD_BYTES: number = PAGE_NAME_BYTES + 7;
 /** Estimated encoded size of the marks of an entry. */
 export const MARKS_BYTES = 3;
 /** Precedes a node with marks. As a node it would be an inner one without children, which does not exist. */
-const HAS_MARKS = '\x01';
+export const HAS_MARKS = '\x01';
 
 /**
  * What the nodes of a space know about changes (docs/design/changes.md#marks). In a leaf: the version of each entry, and that of the last
@@ -181,9 +181,12 @@ export class PageBodyParser {
   #nameAt: number = CHILD_COUNT_BYTES;
   #at: number;
 
-  constructor(text: string) {
+  /** Without `hasNames`, the text is only the contents. */
+  constructor(text: string, hasNames = true) {
     this.#text = text;
-    this.#namesEnd = CHILD_COUNT_BYTES + (text.charCodeAt(0) + 256 * text.charCodeAt(1)) * PAGE_NAME_BYTES;
+    this.#namesEnd = hasNames
+      ? CHILD_COUNT_BYTES + (text.charCodeAt(0) + 256 * text.charCodeAt(1)) * PAGE_NAME_BYTES
+      : 0;
     this.#at = this.#namesEnd;
   }
 

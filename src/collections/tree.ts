@@ -144,16 +144,29 @@ export class Tree {
     this.#pages.work.spend(WORK_COSTS.lookup);
     beginSearch();
     let node = this.top;
-    while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
+    while (!node.isLeaf) {
+      const item = node.items[childIndexForKey(node, key)];
+      const child = typeof item === 'string' ? this.#pages.nodeToSearch(item) : (item as TreeNode);
+      if (child === undefined) return this.#valueInStoredLeaf(key);
+      node = child;
+    }
     const at = searchNode(node, key);
     if (at < 0) return undefined;
     this.foundMark = node.marks === undefined ? 0 : node.marks.versions[at];
     return node.items[at] as LeafValue;
   }
 
+  #valueInStoredLeaf(key: string): LeafValue | undefined {
+    const { search } = this.#pages;
+    search.sought.clearAndShrink();
+    search.sought.text(key);
+    if (search.find() !== true) return undefined;
+    this.foundMark = search.mark;
+    return search.value;
+  }
+
   has(key: string): boolean {
-    this.rankOf(key);
-    return this.#isFound;
+    return this.storedValueOf(key) !== undefined;
   }
 
   /** The rank (index in sorted order) that `key` has or would have: the number of smaller keys. */

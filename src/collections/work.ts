@@ -11,6 +11,7 @@ export const WORK_COSTS = {
   visit: 50,
   edit: 400,
   decodedPage: 1200,
+  searchedPage: 150,
   /** Indexing or copying one record of a bucket, and passing one slot of its index. */
   record: 20,
   slot: (1 / 2) as number,

@@ -4,7 +4,7 @@ import { COLLECTION_SUMMARY_BYTES } from './page.js';
 import { type QueueFacts, readQueues } from './queue-facts.js';
 
 /** The second byte of each mark that may follow the summary of a root (docs/design/log-format.md#collections). */
-export const Mark = { jobs: 0xfc, buckets: 0xfd, fieldTimes: 0xfe, journal: 0xff } as const;
+export const Mark = { hot: 0xfb, jobs: 0xfc, buckets: 0xfd, fieldTimes: 0xfe, journal: 0xff } as const;
 export const MARK_BYTES = 6;
 /** So many numbers follow the top node of a space, and so many more if that has marks. And so many follow the top of its jobs. */
 const [SPACE_NUMBERS, MARKED_SPACE_NUMBERS, JOBS_NUMBERS] = [4, 2, 1];
@@ -66,6 +66,7 @@ class RootWalk {
     const hasJobs = this.#skipsMark(Mark.jobs);
     let hasMarks = false;
     if (hasJobs) readQueues(this);
+    if (this.#skipsMark(Mark.hot)) this.#skipNode();
     if (this.#skipsMark(Mark.buckets)) {
       this.#skipNumbers(this.varint() + 5);
       this.#skipText();

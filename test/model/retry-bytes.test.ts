@@ -22,7 +22,7 @@ const space = fc
   .tuple(node, fc.boolean(), fc.option(node), text, number)
   .map(([top, hasMarks, ofJobs, name, large]) => {
     if (hasMarks) top.marks = { versions: top.counts, gaps: top.counts.map((count, at) => count * (at % 2)) };
-    const marked = hasMarks ? { lastGap: large, indexEntries: 3 } : undefined;
+    const marked = hasMarks ? { lastGap: large, indexEntries: 3, hot: ofJobs?.isLeaf ? ofJobs : undefined } : undefined;
     const counts = { waiting: large, running: 1, failed: 0, held: 200 };
     const queue = {
       name,

@@ -53,7 +53,7 @@ export function changesOf(keys: SpaceKeys, { prefix, token, limit, wantsValues }
   };
   const isLast = eachMarked(
     keys.pages,
-    keys.tree.top,
+    keys.topWithMarksAbove(sinceMark),
     { from, to: high, since: sinceMark },
     (key, rank, version, gap) => {
       const name = key.slice(1);
@@ -76,7 +76,8 @@ export function changesOf(keys: SpaceKeys, { prefix, token, limit, wantsValues }
     cleared: cleared.map(([after, before]) => [nameAt(after), nameAt(before)]),
     puts,
     token: isLast ? { since: version } : { since, pass: { version, after: last } },
-    isWhole: isLast && (version === stampCounter || !hasChangedSince(keys, low, high, version)),
+    // The stamp does not tell: this very page may have removed a key that an earlier one has sent, and that has expired since.
+    isWhole: isLast && (pass === undefined || !hasChangedSince(keys, low, high, version)),
     isEmpty: low === high,
   };
 }

@@ -1,23 +1,26 @@
 import { ABOVE_ALL_NAMES, capabilitiesOf, type NameInterval, STORED_KEY_BYTES_MAX, textBytes } from '@memdb/protocol';
 import type { NameVisitor } from '../../model/ordered-names/leaf-entries.js';
-import type { SpaceFacts } from '../collection.js';
+import type { MarkedSpaceFacts, SpaceFacts } from '../collection.js';
 import { DatabaseKeys, type NamesPage } from '../database-keys.js';
 import { Entry, STRING_TYPE } from '../entry.js';
 import type { PageReader } from '../page-reader.js';
 import type { PageWriter } from '../page-writer.js';
 import { NUMBER_BYTES, sortableNumber, sortableNumberAt } from '../sortable-number.js';
 import { Tree } from '../tree.js';
-import {
-  CHILDLESS_PAGE_PREFIX,
-  type LeafValue,
-  PageBodyBuilder,
-  PageBodyParser,
-  type TreeNode,
-  varint,
-} from '../tree-node.js';
+import { type LeafValue, PageBodyBuilder, PageBodyParser, type TreeNode, varint } from '../tree-node.js';
 import type { UndoLog } from '../undo-log.js';
 import { fuelToStore, type Sliced } from '../work.js';
 import { PageTooLongError } from '../working-set.js';
+import {
+  coldestOf,
+  HOT_BYTES_MAX,
+  HOT_KEYS_MAX,
+  type HotKeys,
+  indexOfHot,
+  markOfHot,
+  withHot,
+  withoutHot,
+} from './hot-keys.js';
 import { SpaceIndexes } from './space-indexes.js';
 import { SpaceRange } from './space-range.js';
 import { highestMark } from './tree-marks.js';
@@ -25,9 +28,16 @@ import { highestMark } from './tree-marks.js';
 const { expiries: BY_EXPIRY, names: BY_NAME } = SpaceRange;
 /** The name that stands for the page of a collection until its round writes it. */
 const UNWRITTEN = '';
+/** What the tree has in the place of a hot key's value. */
+const IN_ROOT = '';
 const ABSENT: Entry = Entry.absent();
 const NO_LAYOUT = { seed: '', isConverting: false };
 const NO_SPACE: SpaceFacts = { bytes: 0, firstVersion: 0, versionFloor: 0, baseVersion: 0, marked: undefined };
+
+/** The version of a key for which the tree stores this number (docs/design/spaces.md#versions). */
+export function versionOfNumber(stored: number, firstVersion: number, versionFloor: number): number {
+  return firstVersion + Math.max(0, stored - versionFloor);
+}
 
 /** The keys of a space: one tree in the order of their names, whose top lies in the root (docs/design/spaces.md). Hot path. */
 export class SpaceKeys extends DatabaseKeys {
@@ -67,7 +77,7 @@ export class SpaceKeys extends DatabaseKeys {
       firstVersion,
       versionFloor,
       baseVersion,
-      marked: marked && { lastGap: marked.lastGap, indexEntries },
+      marked: marked && { lastGap: marked.lastGap, indexEntries, hot: marked.hot },
     };
   }
 
@@ -100,12 +110,50 @@ export class SpaceKeys extends DatabaseKeys {
 
   /** The highest version among the entries of the tree with these ranks. */
   highestVersion(from: number, to: number): number {
-    return this.versionOf(highestMark(this.pages, this.tree.top, 'versions', from, to));
+    const { tree, hot } = this;
+    let highest = highestMark(this.pages, tree.top, 'versions', from, to);
+    if (hot === undefined || from >= Math.min(to, this.expiring + this.count)) return this.versionOf(highest);
+    const [first, last] = [tree.keyAt(from) as string, tree.keyAt(to - 1) as string];
+    for (const [at, key] of hot.keys.entries())
+      if (key >= first && key <= last) highest = Math.max(highest, markOfHot(hot, at));
+    return this.versionOf(highest);
+  }
+
+  /** The top of a tree in which the hot keys have their marks too, as far as those are above `since`. */
+  topWithMarksAbove(since: number): TreeNode {
+    const { hot } = this;
+    if (hot === undefined) return this.tree.top;
+    const fork = this.tree.fork();
+    for (const [at, key] of hot.keys.entries()) {
+      fork.versionMark = markOfHot(hot, at);
+      if (fork.versionMark > since) fork.putStored(key, IN_ROOT, -1, true);
+    }
+    return fork.top;
+  }
+
+  get hot(): HotKeys {
+    return this.#facts.marked?.hot;
+  }
+
+  #setHot(hot: HotKeys): void {
+    const { bytes, firstVersion, versionFloor, baseVersion, marked } = this.#facts;
+    const { lastGap, indexEntries } = marked as MarkedSpaceFacts;
+    this.#facts = { bytes, firstVersion, versionFloor, baseVersion, marked: { lastGap, indexEntries, hot } };
+  }
+
+  /** Like `Tree.storedValueOf`, also of a hot key. */
+  #storedValueOf(name: string): LeafValue | undefined {
+    const { tree, hot } = this;
+    const key = BY_NAME + name;
+    const at = indexOfHot(hot, key);
+    if (hot === undefined || at < 0) return tree.storedValueOf(key);
+    tree.foundMark = markOfHot(hot, at);
+    return hot.items[at] as string;
   }
 
   /** The key must exist. Unlike `find`, it reads no value, and may give a key without a mark a later version. */
   versionOfKey(name: string): number {
-    this.tree.storedValueOf(BY_NAME + name);
+    this.#storedValueOf(name);
     return this.versionOf(this.tree.foundMark);
   }
 
@@ -149,7 +197,7 @@ export class SpaceKeys extends DatabaseKeys {
   peek(name: string): Entry {
     const known = this.#entries.get(name);
     if (known !== undefined) return known;
-    const stored = this.tree.storedValueOf(BY_NAME + name);
+    const stored = this.#storedValueOf(name);
     return stored === undefined ? ABSENT : this.#decode(stored, this.tree.foundMark);
   }
 
@@ -157,11 +205,10 @@ export class SpaceKeys extends DatabaseKeys {
   #decode(stored: LeafValue, mark: number): Entry {
     const { pages } = this;
     const { firstVersion, versionFloor } = this.#facts;
-    const body = new PageBodyParser(
-      typeof stored === 'string' ? CHILDLESS_PAGE_PREFIX + stored : pages.body(stored.name),
-    );
+    const body =
+      typeof stored === 'string' ? new PageBodyParser(stored, false) : new PageBodyParser(pages.body(stored.name));
     const type = body.varint();
-    const version = firstVersion + Math.max(0, (mark === 0 ? body.varint() : mark - 1) - versionFloor);
+    const version = versionOfNumber(mark === 0 ? body.varint() : mark - 1, firstVersion, versionFloor);
     const expiresAtMs = body.varint();
     const entry =
       type === STRING_TYPE
@@ -184,8 +231,10 @@ export class SpaceKeys extends DatabaseKeys {
     this.beginChange(entry.version, undo);
     undo.add(SpaceKeys.#takeEntryBack, this, name, last, undefined);
     this.#entries.set(name, entry);
-    if (entry.exists) this.#put(name, entry, !last.exists);
-    else this.#remove(name, entry.version);
+    if (!(last.exists && this.#putInRoot(BY_NAME + name, entry, last))) {
+      if (entry.exists) this.#put(name, entry, !last.exists);
+      else this.#remove(name, entry.version);
+    }
     if (last.dueMs !== entry.dueMs) {
       tree.versionMark = tree.gapMark = 0;
       if (last.dueMs !== 0) tree.delete(BY_EXPIRY + sortableNumber(last.dueMs) + name);
@@ -193,6 +242,38 @@ export class SpaceKeys extends DatabaseKeys {
     }
     if (entry.exists && tree.longestPageBytes > this.pageBytesMax) throw new PageTooLongError();
     return false;
+  }
+
+  /** Stores a short string that replaces `last`, if its key is hot or becomes so. Otherwise the key is no longer hot, and it returns false. */
+  #putInRoot(key: string, entry: Entry, last: Entry): boolean {
+    const { tree, hot } = this;
+    const mark = tree.versionMark;
+    const at = indexOfHot(hot, key);
+    const isShort = entry.type === STRING_TYPE && entry.tree === undefined && entry.bytes < HOT_BYTES_MAX;
+    const value = isShort ? this.#fieldsOf(entry) + entry.text : '';
+    if (!isShort || key.length + value.length > HOT_BYTES_MAX) {
+      if (at >= 0) this.#setHot(withoutHot(hot as TreeNode, at));
+      return false;
+    }
+    if (at >= 0) this.pages.work.spend(fuelToStore(value.length));
+    else if (mark === 0 || tree.top.isLeaf || !this.#makeRoomInRoot(this.markOf(last.version))) return false;
+    else tree.put(key, IN_ROOT);
+    this.#setHot(withHot(this.hot, key, value, mark));
+    return true;
+  }
+
+  /** A hot key gives way only to one that was written twice since its own last write, so keys that take turns seldom move. */
+  #makeRoomInRoot(lastMark: number): boolean {
+    const { tree, hot } = this;
+    if (hot === undefined || hot.count < HOT_KEYS_MAX) return true;
+    const at = coldestOf(hot);
+    const mark = tree.versionMark;
+    if (lastMark <= markOfHot(hot, at)) return false;
+    tree.versionMark = markOfHot(hot, at);
+    tree.put(hot.keys[at], hot.items[at] as string);
+    tree.versionMark = mark;
+    this.#setHot(withoutHot(hot, at));
+    return true;
   }
 
   #put(name: string, entry: Entry, isNew: boolean): void {

@@ -123,11 +123,13 @@ export class HeldReads {
 
   /** Reads the record in `store.found`. Returns whether the operation has its result. */
   #evaluate(operation: SerialOperation): boolean {
-    const { store, machine } = this.#coordinator.options;
+    const { store, machine, commands } = this.#coordinator.options;
     const { draft } = machine;
-    store.found.verify();
-    draft.loadRecord(Namespace.key, store.found);
-    operation.result.set('applied', draft.head.stampCounter, draft.head.stampNode);
+    const { found } = store;
+    found.verify();
+    operation.result.set('applied', found.counter, found.node);
+    if (operation.task === 'query' && commands.readInPlace(operation, found)) return true;
+    draft.loadRecord(Namespace.key, found);
     if (operation.task === 'query') return machine.apply(operation, 'read') === 'done';
     draft.copyValueToResult(operation.result);
     return true;

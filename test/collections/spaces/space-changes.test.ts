@@ -45,8 +45,10 @@ class Changing {
     this.random = new SimRandom(seed);
   }
 
+  /** Twelve names come often, and so compete for the root. */
   name(): string {
-    return `${this.random.pick(['a', 'b', 'c'])}:${`${this.random.below(150)}`.padStart(3, '0')};`;
+    const number = this.random.chance(0.3) ? 40 * this.random.below(4) : this.random.below(150);
+    return `${this.random.pick(['a', 'b', 'c'])}:${`${number}`.padStart(3, '0')};`;
   }
 
   living(prefix = ''): [string, Key][] {

@@ -5,20 +5,22 @@ import {
   encodeRangeRequest,
   FORMAT_HIGHEST,
   type RangeRequest,
+  textBytes,
   viewOf,
 } from '@memdb/protocol';
 import { type Collection, decodeRoot, encodeRoot } from '../../../src/collections/collection.js';
+import type { CallFacts } from '../../../src/collections/executor.js';
 import { writeWhole } from '../../../src/collections/open.js';
-import { PageReader } from '../../../src/collections/page-reader.js';
+import { PageReader, type PageSource } from '../../../src/collections/page-reader.js';
 import { PageWriter } from '../../../src/collections/page-writer.js';
 import { Space } from '../../../src/collections/spaces/space.js';
 import { PageBodyParser } from '../../../src/collections/tree-node.js';
-import { PageNameGenerator } from '../../../src/model/page.js';
+import { PAGE_NAME_BYTES, PageNameGenerator } from '../../../src/model/page.js';
 import { RedisError, type Reply, Status } from '../../../src/redis/commands/core/reply.js';
 import type { Scripts } from '../../../src/redis/commands/core/scripts.js';
 import { adoptedSpace, withoutVersions } from '../../../src/redis/commands/keys/roots.js';
 import { findSentCommand } from '../../../src/redis/commands/table.js';
-import { TransactionRunner } from '../../../src/redis/proposer/transaction-runner.js';
+import { TransactionRunner, type TransactionRuntime } from '../../../src/redis/proposer/transaction-runner.js';
 
 export type Words = readonly (string | number)[];
 
@@ -31,6 +33,29 @@ function plain(reply: Reply): unknown {
   return Array.isArray(reply) ? reply.map(plain) : reply;
 }
 
+export const RUNTIME: TransactionRuntime = {
+  find: findSentCommand,
+  scripts: {} as Scripts,
+  randomBelow: () => 0,
+  onFailure: (error: unknown): never => {
+    throw error;
+  },
+};
+
+/** Offers its pages in place, as a node's store does. */
+export function locatingSource(bodies: ReadonlyMap<string, string>): PageSource {
+  return {
+    read: (name) => bodies.get(name),
+    locate: (words, at, place) => {
+      const body = bodies.get(byteText(new Uint8Array(words.buffer, 4 * at, PAGE_NAME_BYTES)));
+      if (body === undefined) return false;
+      const bytes = textBytes(`before${body}behind`);
+      Object.assign(place, { bytes, view: viewOf(bytes), start: 6, end: 6 + body.length });
+      return true;
+    },
+  };
+}
+
 /** The rounds of one space without a node: each operation decodes the root, runs its commands, and writes the pages. */
 export class SpaceRounds {
   format: number = FORMAT_HIGHEST;
@@ -40,7 +65,7 @@ export class SpaceRounds {
   root: string | undefined;
   expiresAtMs = 0;
   readonly bodies: Map<string, string> = new Map();
-  readonly pages: PageReader = new PageReader({ read: (name) => this.bodies.get(name) });
+  readonly pages: PageReader = new PageReader(locatingSource(this.bodies));
   readonly #names = new PageNameGenerator(1, 1);
   readonly #key: string;
 
@@ -59,7 +84,7 @@ export class SpaceRounds {
     return all;
   }
 
-  #facts() {
+  facts(): CallFacts {
     const { format, lineage, nowMs } = this;
     const limits = { valueBytesMax: 1 << 24, pageBytesMax: 1 << 24 };
     const stamp = { counter: this.stamp, node: 1 };
@@ -77,23 +102,15 @@ export class SpaceRounds {
   }
 
   open(): Space {
-    const space = new Space(this.pages, this.collection).begin(this.#facts(), this.expiresAtMs);
+    const space = new Space(this.pages, this.collection).begin(this.facts(), this.expiresAtMs);
     return Object.assign(space, { nowMs: this.nowMs, version: this.stamp + 3, removesExpired: true });
   }
 
   /** Returns the replies, with errors as their text. There are none if a guard does not hold. */
   run(...commands: Words[]): Plain[] {
     const space = this.open();
-    const runtime = {
-      find: findSentCommand,
-      scripts: {} as Scripts,
-      randomBelow: () => 0,
-      onFailure: (error: unknown): never => {
-        throw error;
-      },
-    };
     const sent = commands.map(([name, ...args]) => ({ name: `${name}`, args: args.map(String) }));
-    const replies = new TransactionRunner(space, this.#facts(), runtime, true).run(sent).map(plain);
+    const replies = new TransactionRunner(space, this.facts(), RUNTIME, true).run(sent).map(plain);
     if (space.mark !== 0) this.#store(space);
     return replies;
   }

@@ -23,8 +23,8 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     why: 'A space that is created again counts its versions from the beginning.',
     workload: 'space-recovery',
     file: 'dist/src/collections/spaces/space-keys.js',
-    find: 'const version = firstVersion + Math.max(',
-    replace: 'const version = 1 + Math.max(',
+    find: 'return firstVersion + Math.max(0, stored',
+    replace: 'return 1 + Math.max(0, stored',
   },
   {
     name: 'space-version-follows-stamp',

@@ -155,7 +155,8 @@ function lookup(keys: KeySpace, [word, ...words]: Arguments): Reply {
   const part = partOf(words);
   const asked = { ...part, ...restOfInterval(part, request.position, request.isReverse), hasRows: request.wantsValues };
   const index = completeIndexOf(space, part.definition);
-  return space.pages.work.withoutLimit(() => pageOf(space, index, asked, request));
+  const { pages } = space;
+  return pages.work.withoutLimit(() => pages.searchingNeighbours(() => pageOf(space, index, asked, request)));
 }
 
 function pageOf(space: Space, index: Index | undefined, asked: SpacePart, request: RangeRequest): Uint8Array {
@@ -166,14 +167,16 @@ function pageOf(space: Space, index: Index | undefined, asked: SpacePart, reques
   // Reading a row may remove it, so the entries are collected first.
   tree.eachKey(first, end, (key) => entries.push(key) < limit, isReverse);
   let [rows, bytes, taken, next] = [0, 0, 0, isReverse ? ABOVE_ALL_NAMES : ''];
+  const mayHaveExpired = space.keys.dueMs <= space.nowMs;
   beginRangePage(OUT);
   for (; index !== undefined && taken < entries.length; taken++) {
     const position = entries[taken].slice(index.start.length);
-    const row = space.get(rowNameOf(index, position));
+    const name = rowNameOf(index, position);
+    const row = mayHaveExpired ? space.get(name) : space.keys.peek(name);
     const value = wantsValues && row !== undefined ? row.text : '';
     if (!fitsRangePage(bytes, position.length + value.length)) break;
     next = positionAfter(position, false, isReverse);
-    if (row === undefined) continue;
+    if (row?.exists !== true) continue;
     const at = appendRangeRow(OUT, RowKind.string, position.length, value.length);
     writeText(OUT.bytes, at, position);
     writeText(OUT.bytes, at + position.length, value);

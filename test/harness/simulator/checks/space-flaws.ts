@@ -26,6 +26,9 @@ export function* flawsOfKeys(keys: SpaceKeys, rootDueMs: number, receiptsDueMs: 
     times.push(entry.dueMs);
     wanted.push(SpaceRange.expiries + sortableNumber(entry.dueMs) + name);
   }
+  const inRoot = keysIn(keys, SpaceRange.names).filter((key) => keys.tree.storedValueOf(key) === '');
+  if (`${inRoot}` !== `${keys.hot?.keys ?? []}`)
+    yield `a tree lacks the values of ${inRoot}, and its root has ${keys.hot?.keys}`;
   const [listed, firstMs] = [keysIn(keys, SpaceRange.expiries), Math.min(...times)];
   if (`${listed}` !== `${wanted.sort()}`)
     yield `a space lists ${listed.length} expiries, and its keys have ${wanted.length} or others`;
