@@ -24,7 +24,7 @@ async function addAtQuorum(cluster: SimCluster): Promise<void> {
 const CALLS: Readonly<Record<RequestKind, Call>> = {
   // A hot key would become serial.
   writes: (db, { world }) => db.set(`k:${Math.round(world.nowMs) % 50}`, 'v'),
-  reads: (db) => db.get('k:plain'),
+  reads: (db) => db.contains('k:plain'),
   batchReads: (db) => db.getMany(['k:plain']),
   counterAdds: (_db, cluster) => addAtQuorum(cluster),
   counterReads: (db) => db.counter('c').get(),
