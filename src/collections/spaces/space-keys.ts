@@ -195,7 +195,8 @@ export class SpaceKeys extends DatabaseKeys {
 
   /** Like `find`, but keeps nothing. A question about many keys must not hold all their values. */
   peek(name: string): Entry {
-    const known = this.#entries.get(name);
+    // Hashing the name would cost a page of rows a twentieth of its time.
+    const known = this.#entries.size === 0 ? undefined : this.#entries.get(name);
     if (known !== undefined) return known;
     const stored = this.#storedValueOf(name);
     return stored === undefined ? ABSENT : this.#decode(stored, this.tree.foundMark);
