@@ -5,7 +5,8 @@
  */
 const { createHash } = require('node:crypto');
 const { readFileSync, renameSync, writeFileSync } = require('node:fs');
-const { createRequire } = require('node:module');
+const { createRequire, enableCompileCache } = require('node:module');
+const { join } = require('node:path');
 const { pathToFileURL } = require('node:url');
 const { constants, Script } = require('node:vm');
 
@@ -51,4 +52,9 @@ function keep({ file, source, script }) {
   renameSync(`${keptBeside(file)}.tmp`, keptBeside(file));
 }
 
-module.exports = { run, keep };
+/** Lets Node.js keep the code of the modules that are loaded from now on. If it cannot write to `folder`, each start compiles them. */
+function keepModules(folder) {
+  enableCompileCache(join(folder, hashOf('', '').toString('hex', 0, 8)));
+}
+
+module.exports = { run, keep, keepModules };

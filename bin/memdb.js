@@ -26,6 +26,8 @@ const command = process.argv.slice(2).find((word) => !word.startsWith('-'));
 // SIGHUP requests a reload, but by default it would end the process. Before the configuration is read, ignore it.
 if (command === 'server') process.on('SIGHUP', () => {});
 
+if (bundleIsFresh && command !== 'server') require('./kept-program.js').keepModules(at('dist/code-cache'));
+
 if (bundleIsFresh && command === 'server') require('./kept-program.js').run(at('dist/program/platform/server.cjs'));
 else if (existsSync(main)) void import(pathToFileURL(main).href);
 else {

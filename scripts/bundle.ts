@@ -89,6 +89,8 @@ writeFileSync(join(root, folder, 'platform/testing.d.cts'), testingTypes);
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
 writeCodeCache();
+// Commands have filled it from the files of earlier builds.
+rmSync(join(root, 'dist/code-cache'), { recursive: true, force: true });
 writeFileSync(stampFile, stamp);
 
 /** A hash of the name of each input, and of when it was last written. */

@@ -4,6 +4,7 @@ import {
   cpSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
@@ -89,6 +90,12 @@ test('the launcher runs the bundle, or the compiled sources if those are newer',
   write('dist/src/.tsbuildinfo', '', 2);
   t.is(run(), 'compiled\n');
   write('dist/program/main.js', 'console.log("bundled")', 3);
+  t.is(run(), 'bundled\n');
+  const cache = join(directory, 'dist/code-cache');
+  t.true(readdirSync(cache, { recursive: true, withFileTypes: true }).some((entry) => entry.isFile()));
+  // Not even root can make a folder there then.
+  rmSync(cache, { recursive: true });
+  write('dist/code-cache', '', 3);
   t.is(run(), 'bundled\n');
   write('protocol/dist/.tsbuildinfo', '', 4);
   t.is(run(), 'compiled\n');
