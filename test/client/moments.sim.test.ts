@@ -43,7 +43,8 @@ const LARGE = { nodes: 3, valueBytesMax: 512 * 1024, segmentBytes: 4 * 1024 * 10
 
 staged(
   'range, entries, keys and getMany show one moment beside a writer, and leave no pin',
-  { nodes: 3 },
+  // A read that runs in a thread gets no pin.
+  { nodes: 3, hasUsualFuel: true },
   async (t, stage) => {
     const bank = await accounts(stage);
     const stop = keepMoving(bank);
