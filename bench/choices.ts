@@ -10,7 +10,7 @@ export function chosen(asked: Choices, offered: Choices, option: ChoiceOption): 
   return (offered[option] ?? []).filter((name) => asked[option]?.includes(name) ?? true);
 }
 
-/** Reads lists with commas. @throws Error when one of the `parts` does not offer a name. */
+/** Reads lists with commas. @throws Error when none of the `parts` offers a name. */
 export function parseChoices(
   lists: { readonly [Option in ChoiceOption]?: string | undefined },
   parts: readonly (readonly [part: string, offered: Choices | undefined])[],
@@ -19,12 +19,11 @@ export function parseChoices(
   for (const option of CHOICE_OPTIONS) {
     const names = lists[option]?.split(',').map((name) => name.trim().toLowerCase());
     if (names === undefined) continue;
-    for (const [part, choices] of parts) {
-      const offered = choices?.[option];
-      if (offered === undefined) throw new Error(`${part} takes no --${option}`);
-      const unknown = names.find((name) => !offered.includes(name));
-      if (unknown !== undefined) throw new Error(`--${option} of ${part} are ${offered.join(', ')}, not "${unknown}"`);
-    }
+    const subject = parts.map(([part]) => part).join(' and ');
+    const offered = parts.flatMap(([, choices]) => choices?.[option] ?? []);
+    if (offered.length === 0) throw new Error(`${subject} takes no --${option}`);
+    const unknown = names.find((name) => !offered.includes(name));
+    if (unknown !== undefined) throw new Error(`--${option} of ${subject} are ${offered.join(', ')}, not "${unknown}"`);
     asked[option] = names;
   }
   return asked;
