@@ -11,7 +11,7 @@ import {
   partitionOfHash,
 } from '@memdb/protocol';
 import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
-import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { isLogoutKey } from '../model/libraries-key.js';
@@ -47,7 +47,7 @@ const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
 const MOVES_METRIC = ['proposer_moves_total', 'Serial keys that this node has taken from another proposer.'] as const;
 
-const majoritiesOf = ({ sets }: ReplicaSets): Quorum[] => sets.map((set) => quorumOf(set, Consistency.quorum));
+const majorityOfSet = (set: ReplicaSet): Quorum => quorumOf(set, Consistency.quorum);
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
   readonly longReplies: LongReplies;
@@ -87,8 +87,10 @@ export class SerialCoordinator
   #scheduledCount = 0;
   /** The key hash of the last operation that was queued. */
   #lastHash = -1;
-  /** The majority quorum of each replica set, indexed by `ReplicaSet.index`. */
-  #majorities: Quorum[];
+  /** A read may come back from its confirmation with a new epoch's set before `onEpoch`, so no table by index will do. */
+  readonly #majorities: Map<ReplicaSet, Quorum> = new Map();
+  /** Whether the last turn has left drivers waiting for their share of the next. */
+  isBehind = false;
   /** Bytes of the values in the operations in flight. */
   #heldBytes = 0;
   /** Whether a Paxos proposal was appended to the log since the last `flush()`. */
@@ -109,7 +111,6 @@ export class SerialCoordinator
     );
     telemetry.counter(...MOVES_METRIC, { reason: 'unfit' });
     this.#operations = telemetry.counter('serial_operations_total', 'Serial operations that were answered.');
-    this.#majorities = majoritiesOf(options.sets);
   }
 
   /** Queues an operation for the next Paxos round of its key, which this node replicates. Hot path. */
@@ -217,7 +218,8 @@ export class SerialCoordinator
     let begun = 0;
     // The list may grow meanwhile.
     while (begun < this.#scheduledCount && this.startAttempt(drivers[begun])) begun++;
-    if (begun < this.#scheduledCount) {
+    this.isBehind = begun < this.#scheduledCount;
+    if (this.isBehind) {
       drivers.copyWithin(0, begun, this.#scheduledCount);
       turn.wake();
     }
@@ -262,9 +264,9 @@ export class SerialCoordinator
    * configuration) no longer count.
    */
   onEpoch(): void {
-    const { sets, store, ballots } = this.options;
+    const { store, ballots } = this.options;
     ballots.requirePrepareForAllKeys(store.lastLsn);
-    this.#majorities = majoritiesOf(sets);
+    this.#majorities.clear();
     this.streamed.onEpoch();
     for (const driver of this.inFlight.all()) driver.onEpoch();
   }
@@ -305,8 +307,8 @@ export class SerialCoordinator
     return this.options.links[member]?.isUp === true && super.canReach(member);
   }
 
-  majorityOf({ index }: ReplicaSet): Quorum {
-    return this.#majorities[index];
+  majorityOf(set: ReplicaSet): Quorum {
+    return this.#majorities.getOrInsertComputed(set, majorityOfSet);
   }
 
   onTakenOver(operation: SerialOperation | undefined): void {

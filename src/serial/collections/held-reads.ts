@@ -27,6 +27,7 @@ interface Coordinator {
     readonly commands: ProposalCommandRunner;
   };
   readonly proposer: Proposer;
+  readonly isBehind: boolean;
   roundDriverOf(operation: SerialOperation): RoundDriver | undefined;
   /** Answers the operation if its result counts, and otherwise gives it to its key's driver. */
   onRoundlessRead(operation: SerialOperation, hasResult: boolean): void;
@@ -113,6 +114,8 @@ export class HeldReads {
     if ((task !== 'query' && task !== 'read') || opcode === Opcode.quorumGet || namespace !== Namespace.key)
       return false;
     if (operation.displaced !== 0 || operation.long !== undefined || this.#bytes > HELD_REPLY_BYTES_MAX) return false;
+    // These reads take their share of a turn before any driver, and could leave nothing for writes, turn after turn.
+    if (this.#coordinator.isBehind) return false;
     let reads = 0;
     for (let read = this.inFlight.first(hash); read !== undefined; read = read.following) reads++;
     if (reads >= READS_OF_BUCKET_MAX || isAtomicDatabase(databaseAt(key.view, key.start, key.length))) return false;

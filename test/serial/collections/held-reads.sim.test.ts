@@ -127,6 +127,27 @@ test('an opening that one replica lacks is made firm before it is read', async (
   t.is(stage.stateOf('new').base, undefined);
 });
 
+test('while rounds wait for their share of a turn, reads queue behind them', async (t) => {
+  const { stage, coordinator, count } = await stageOf(t);
+  const { work } = coordinator.options.commands.pages;
+  const flush = coordinator.flush.bind(coordinator);
+  const behind: boolean[] = [];
+  coordinator.flush = () => {
+    const isFirstTurnOfWrite = coordinator.inFlight.size === 1 && behind.length === 0;
+    // Reads on arrival have used up the turn.
+    if (isFirstTurnOfWrite) work.spent += 10_000_000;
+    flush();
+    if (isFirstTurnOfWrite || behind.length === 1) behind.push(coordinator.isBehind);
+  };
+  t.deepEqual(await stage.write('other', 'set k new'), ['OK']);
+  t.deepEqual(behind, [true, false]);
+  coordinator.isBehind = true;
+  t.deepEqual(await stage.read('acme', 'get k'), ['old']);
+  t.is(count('held_reads'), 0);
+  t.deepEqual(await stage.read('acme', 'get k'), ['old']);
+  t.is(count('held_reads'), 1);
+});
+
 test('held replies take bounded memory', async (t) => {
   const { stage, coordinator, holdAnswers } = await stageOf(t);
   const value = 'v'.repeat(2 ** 18);
