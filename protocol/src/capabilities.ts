@@ -14,6 +14,8 @@ const FIRST_FORMATS = {
   expiringClaims: 10,
   /** The line of a lock takes the edit `insert`, so a client may hold most of its waiters back. */
   insertsTickets: 10,
+  /** The survey before a purge says which operation ids the purge may forget, so keys with later ones keep their ballots. */
+  boundedSurveys: 10,
 } as const;
 
 export type Capabilities = Readonly<Record<keyof typeof FIRST_FORMATS, boolean>>;

@@ -1,5 +1,6 @@
 import { partitionOfHash, SerialContent, type WireStamp } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
+import { highestKnownOperationSequence } from '../model/purge-rules.js';
 import type { Zones } from '../replicas/zones.js';
 
 /**
@@ -32,6 +33,9 @@ export class Ballots {
    */
   readonly #purgeBallotBounds: Float64Array;
   readonly #purgeCutoffsMs: Float64Array;
+  /** For each partition, the highest operation id that a proposed purge may forget, and the ballot bound of the last one that named none. */
+  readonly #forgettableSequences: Float64Array;
+  readonly #unlimitedPurgeBounds: Float64Array;
   /** For each partition, until when this replica takes part in no purge. */
   readonly #purgePausedUntilMs: Float64Array;
   /**
@@ -62,33 +66,40 @@ export class Ballots {
     this.#zones = zones;
     this.#purgeBallotBounds = new Float64Array(partitions);
     this.#purgeCutoffsMs = new Float64Array(partitions);
+    this.#forgettableSequences = new Float64Array(partitions);
+    this.#unlimitedPurgeBounds = new Float64Array(partitions);
     this.#purgePausedUntilMs = new Float64Array(partitions);
     this.#unconfirmedPromiseLsn = lastLsn;
   }
 
   /**
    * Forbids ballots below `counter` for the partition's deleted or expired keys, because a proposed purge may erase
-   * those keys along with their Paxos promises (docs/design/serial-keys.md#purging).
+   * those keys along with their Paxos promises (docs/design/serial-keys.md#purging). It spares those with an operation id above `forgettable`.
    */
-  forbidBallotsBelow(partition: number, counter: number, cutoffMs: number): void {
+  forbidBallotsBelow(partition: number, counter: number, cutoffMs: number, forgettable: number): void {
+    if (Number.isFinite(forgettable))
+      this.#forgettableSequences[partition] = Math.max(this.#forgettableSequences[partition], forgettable);
+    else this.#unlimitedPurgeBounds[partition] = Math.max(this.#unlimitedPurgeBounds[partition], counter);
     this.#purgeBallotBounds[partition] = Math.max(this.#purgeBallotBounds[partition], counter);
     this.#purgeCutoffsMs[partition] = Math.max(this.#purgeCutoffsMs[partition], cutoffMs);
   }
 
   /**
    * Whether ballot `counter` is unsafe to use for a key, because other replicas may have purged the deleted or expired
-   * key, and so lost their Paxos promise.
+   * key, and so lost their Paxos promise. The key's operation ids are at `view[at]`.
    */
-  isBallotForbiddenByPurge(
-    hash: number,
-    counter: number,
-    { acceptedCounter, content, expiresAtMs }: SerialHead,
-  ): boolean {
+  isBallotForbiddenByPurge(hash: number, counter: number, head: SerialHead, view: DataView, at: number): boolean {
+    const { acceptedCounter, content, expiresAtMs } = head;
     const partition = partitionOfHash(hash, this.#purgeBallotBounds.length);
     if (counter >= this.#purgeBallotBounds[partition]) return false;
     const isAlive =
       content === SerialContent.value && (expiresAtMs === 0 || expiresAtMs > this.#purgeCutoffsMs[partition]);
-    return acceptedCounter === 0 || !isAlive;
+    return acceptedCounter === 0 || (!isAlive && this.#mayBeForgotten(partition, counter, head, view, at));
+  }
+
+  #mayBeForgotten(partition: number, counter: number, head: SerialHead, view: DataView, at: number): boolean {
+    if (counter < this.#unlimitedPurgeBounds[partition]) return true;
+    return highestKnownOperationSequence(head, view, at) <= this.#forgettableSequences[partition];
   }
 
   /** A purge has forbidden a ballot between its Prepare and its Accept. The next attempt may take as long, so purges wait for it. */

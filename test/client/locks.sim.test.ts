@@ -104,6 +104,19 @@ test('waiters that their clients hold back keep the places of their arrival, wha
     t.deepEqual(order, [...turns.keys()]);
   }));
 
+test('a lock and its release take two Paxos phases, however long ago the last purge closed ballots', (t) =>
+  withClient({}, async (db, cluster) => {
+    const phases: number[] = [];
+    for (const pauseMs of [0, 5000, 5000, 20_000, 40_000, 5000]) {
+      await pass(cluster, pauseMs);
+      const before = metricSum(cluster, 'serial_rounds_total');
+      await (await db.lock('a')).release();
+      phases.push(metricSum(cluster, 'serial_rounds_total') - before);
+    }
+    t.deepEqual(phases, [2, 2, 2, 2, 2, 2]);
+    t.true(metricSum(cluster, 'audit_purged_total') > 0);
+  }));
+
 test('contenders for a lock get equal turns, and none fails when its proposer is killed', (t) =>
   withClient({}, async (db, cluster) => {
     const proposer = await proposerOf(db, cluster, 'a');

@@ -29,6 +29,8 @@ const OPENING: SerialState = { ...firm(90), base: { stamp: plain(20).stamp, cont
 const WATERMARK = { counter: 50, node: 0, cutoffMs: 1000, serial: { counter: 50, forgotten: 7 } };
 const answers = (...states: SerialState[]) => states.map((state) => ({ kind: 'state', state }) as const);
 
+const NO_IDS = new DataView(new ArrayBuffer(0));
+
 test("a key's first proposal outranks the version it replaces, but not newer writes or later Paxos states", (t) => {
   t.deepEqual(
     [plain(20), plain(21), firm(5)].map((other) => outranks(OPENING, other)),
@@ -79,12 +81,25 @@ test('a proposer ignores a state that an acceptor has purged, and no longer reco
 
 test('once a tombstone purge is proposed, older ballots are refused, except for keys with a live value', (t) => {
   const ballots = new Ballots(1, 0);
-  ballots.forbidBallotsBelow(0, 50, 1000);
+  ballots.forbidBallotsBelow(0, 50, 1000, 0);
   const states = [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }, firm(30), firm(49, TOMBSTONE)];
   const closed = states.map((state) =>
-    ballots.isBallotForbiddenByPurge(0, state.promised.counter, fillSerialHead(new SerialHead(), state)),
+    ballots.isBallotForbiddenByPurge(0, state.promised.counter, fillSerialHead(new SerialHead(), state), NO_IDS, 0),
   );
   t.deepEqual(closed, [true, true, false, false]);
+});
+
+test('a deleted key keeps its ballot while no proposed purge may forget its operations', (t) => {
+  const head = fillSerialHead(new SerialHead(), { ...firm(30, TOMBSTONE), forgotten: 20 });
+  const isClosedAfter = (...bounds: number[]): boolean => {
+    const ballots = new Ballots(1, 0);
+    for (const forgettable of bounds) ballots.forbidBallotsBelow(0, 50, 1000, forgettable);
+    return ballots.isBallotForbiddenByPurge(0, head.promisedCounter, head, NO_IDS, 0);
+  };
+  t.deepEqual(
+    [isClosedAfter(19), isClosedAfter(20), isClosedAfter(20, 19), isClosedAfter(Number.POSITIVE_INFINITY, 19)],
+    [false, true, true, true],
+  );
 });
 
 test('tombstones are purged up to the lowest limit of any replica, once digests and restart counts match', (t) => {
@@ -110,4 +125,7 @@ test('tombstones are purged up to the lowest limit of any replica, once digests 
     cutoffMs: 400,
     serial: { counter: 70, forgotten: 5, coversCounters: true },
   });
+  const bounded = new PurgeRound(0, 80, NO_WATERMARK, 4);
+  t.is(bounded.onReplies([reply, { ...reply, forgotten: 5 }, reply]), 'agreed');
+  t.deepEqual([bounded.request.forgettable, bounded.agreedWatermark.serial?.forgotten], [4, 4]);
 });

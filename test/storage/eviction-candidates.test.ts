@@ -189,7 +189,13 @@ test('the check before a tombstone purge detects that only one replica has evict
     return world;
   });
   const tableOf = ({ store: { partitionVersions, lastLsn } }: StorageWorld): Int32Array => {
-    const request = { partition: 0, counter: 100, buckets: ALL_BUCKETS, watermark: partitionVersions.watermarkOf(0) };
+    const request = {
+      forgettable: Number.POSITIVE_INFINITY,
+      partition: 0,
+      counter: 100,
+      buckets: ALL_BUCKETS,
+      watermark: partitionVersions.watermarkOf(0),
+    };
     return partitionVersions.surveyForPurge(request, {
       wallMs: 0,
       cutoffMs: 0,

@@ -7,7 +7,7 @@ import type { Watermark } from '../../storage/index/watermarks.js';
 /**
  * Bodies of the frames of a purge (PROTOCOL.md, "Purging"). The decoders throw `ProtocolError`. Not hot.
  *
- * purgeSurvey  u32 partition · watermark · u64 counter · buckets as two u32
+ * purgeSurvey  u32 partition · watermark · u64 counter · buckets as two u32 · u64 forgettable, unless infinite
  *   reply      watermark · u64 starts · u64 LSN · u64 cutoff · u64 limit · u64 forgotten · u32 erasable · the table
  * purgeCommit  u32 partition · watermark · u64 LSN; no reply
  * purgeWanted  u32 partition; no reply
@@ -46,12 +46,11 @@ export interface FrameBody {
   readonly end: number;
 }
 
-export function encodePurgeSurveyRequest({ partition, watermark, counter, buckets }: PurgeSurveyRequest): Uint8Array {
-  return writePartitionFloor(new BodyWriter(), partition, watermark)
-    .u64(counter)
-    .u32(buckets.low)
-    .u32(buckets.high)
-    .finish();
+export function encodePurgeSurveyRequest(request: PurgeSurveyRequest): Uint8Array {
+  const { partition, watermark, counter, buckets, forgettable } = request;
+  const body = writePartitionFloor(new BodyWriter(), partition, watermark);
+  body.u64(counter).u32(buckets.low).u32(buckets.high);
+  return (Number.isFinite(forgettable) ? body.u64(forgettable) : body).finish();
 }
 
 export function decodePurgeSurveyRequest(body: FrameBody): PurgeSurveyRequest {
@@ -59,6 +58,7 @@ export function decodePurgeSurveyRequest(body: FrameBody): PurgeSurveyRequest {
     ...readPartitionWatermark(reader, body.view),
     counter: reader.u64('counter'),
     buckets: { low: reader.u32('buckets'), high: reader.u32('buckets') },
+    forgettable: reader.at < body.end ? reader.u64('forgettable') : Number.POSITIVE_INFINITY,
   }));
 }
 

@@ -39,6 +39,8 @@ export interface PurgeSurveyRequest {
   /** The digests cover only records whose stamp and Paxos ballot are below this Lamport counter. */
   readonly counter: number;
   readonly buckets: Buckets;
+  /** The purge erases no serial state with an operation id above this sequence number. Infinite in cluster format 9. */
+  readonly forgettable: number;
   /**
    * The highest purge watermark of any replica. Records that it covers are skipped, since some replicas have erased
    * them.

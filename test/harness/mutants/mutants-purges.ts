@@ -22,8 +22,16 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'A proposer continues in a ballot whose promises other replicas have purged.',
     workload: 'short-lived',
     file: 'dist/src/serial/ballots.js',
-    find: 'return acceptedCounter === 0 || !isAlive;',
+    find: 'return acceptedCounter === 0 || (!isAlive && this.#mayBeForgotten(partition, counter, head, view, at));',
     replace: 'return false;',
+  },
+  {
+    name: 'ballot-continued-with-forgotten-ids',
+    why: 'A deleted key keeps its ballot although its operation ids are old enough for a purge.',
+    workload: 'short-lived',
+    file: 'dist/src/serial/ballots.js',
+    find: '<= this.#forgettableSequences[partition];',
+    replace: '<= 0;',
   },
   {
     name: 'purged-ids-not-inherited',
