@@ -17,6 +17,7 @@ import { faults } from './rows/faults.js';
 import { imports } from './rows/import.js';
 import { jobs } from './rows/jobs.js';
 import { machines } from './rows/machines.js';
+import { neighbours } from './rows/neighbours.js';
 import { redis, speed } from './rows/one-node.js';
 import { overload } from './rows/overload.js';
 import { promotion } from './rows/promotion.js';
@@ -36,6 +37,7 @@ export const PARTS: Readonly<Record<string, Part>> = {
   tables,
   jobs,
   changes,
+  neighbours,
   workloads,
   scale,
   overload,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Space } from '@memdb/client';
+import type { Client, Space } from '@memdb/client';
 import { transferOf } from './coordination-libraries.js';
 import { valueText } from './key-space.js';
 import type { ClientLibrary, Structures } from './library-calls.js';
@@ -65,6 +65,22 @@ function ofPair(load: PairedLoad): CallsOf {
   };
 }
 
+const [BATCH_KEYS, BATCHES] = [500, 10];
+
+const batches = Array.from({ length: BATCHES }, (_, batch) =>
+  Array.from({ length: BATCH_KEYS }, (_, at) => [`row:${batch}:${at}`, VALUE] as const),
+);
+
+function withoutData(call: (db: Client, key: number) => Promise<unknown>): CallsOf {
+  return (db) => ({ store: async () => {}, call: (key) => call(db as unknown as Client, key) });
+}
+
+/** The loads of a tenant that sends batches. Only MemDB runs them. */
+const TENANT_CALLS: Readonly<Record<string, CallsOf>> = {
+  'space-batch': withoutData((db, key) => db.space('importer').setMany(batches[key % BATCHES])),
+  'plain-batch': withoutData((db, key) => db.setMany(batches[key % BATCHES])),
+};
+
 /** The loads that etcd does not run. */
 export const STRUCTURE_CALLS: Readonly<Record<string, CallsOf>> = {
   add: ofStructures((db, key) => db.add(key)),
@@ -107,6 +123,7 @@ export const CLIENT_CALLS: Readonly<Record<string, CallsOf>> = {
     });
   },
   ...STRUCTURE_CALLS,
+  ...TENANT_CALLS,
   'space-transaction': ofSpaces(transferIn, transferIn),
   'space-page': ofSpaces((space) => space.setMany(PAGE), readPage),
   'hot-update': (db, [key]) => {

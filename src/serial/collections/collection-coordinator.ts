@@ -5,6 +5,7 @@ import { DATABASE_FULL } from '../../requests/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../coordinator.js';
 import type { SerialOperation } from '../operation.js';
 import type { RoundDriver } from '../round-driver.js';
+import { isBatch } from './batch-turns.js';
 import type { ProposalCommandRunner } from './commands.js';
 import { GatheredRounds } from './gathered-rounds.js';
 import { HeldReads } from './held-reads.js';
@@ -22,9 +23,12 @@ export class CollectionCoordinator extends SerialCoordinator {
   readonly roundless: RoundlessReads = new RoundlessReads(this);
   readonly held: HeldReads = new HeldReads(this);
   readonly #gathered: GatheredRounds = new GatheredRounds(this);
+  /** The drivers that are due, but whose first operation is a batch that waits for its turn. */
+  readonly #waitingBatches: Set<RoundDriver> = new Set();
 
   override add(operation: SerialOperation): void {
     const { isWrite, task, target, hash } = operation;
+    if (target !== undefined) this.options.commands.batches.onArrival(operation);
     if (!isWrite && target !== undefined) {
       this.pending++;
       if ((task === 'query' && this.roundless.take(operation)) || this.held.take(operation)) return;
@@ -71,10 +75,30 @@ export class CollectionCoordinator extends SerialCoordinator {
   }
 
   protected override startAttempt(driver: RoundDriver): boolean {
-    return !this.options.commands.isTurnOver && (this.#gathered.holds(driver) || super.startAttempt(driver));
+    const { commands } = this.options;
+    if (commands.isTurnOver) return false;
+    if (!commands.batches.isOverFor(driver.waiting.first))
+      return this.#gathered.holds(driver) || super.startAttempt(driver);
+    this.#waitingBatches.add(driver);
+    if (this.#waitingBatches.size === 1) this.options.turn.wake();
+    return true;
+  }
+
+  #resumeBatches(): void {
+    const areOthersBusy = this.inFlight.all().some(({ batch, waiting }) => !isBatch(batch.first ?? waiting.first));
+    if (!this.options.commands.batches.renew(areOthersBusy)) return;
+    for (const driver of this.#waitingBatches) this.schedule(driver);
+    this.#waitingBatches.clear();
+  }
+
+  override stop(): void {
+    this.options.commands.batches.stop();
+    this.#waitingBatches.clear();
+    super.stop();
   }
 
   override flush(): void {
+    if (this.#waitingBatches.size !== 0) this.#resumeBatches();
     super.flush();
     this.roundless.flush();
     this.options.commands.onTurnEnded();
