@@ -21,6 +21,8 @@ import { PageTable } from './page-table.js';
 const PAGE_PIN_TIMEOUT_SWEEPS = 250;
 /** The root of an ordinary round follows its pages sooner. */
 const ROOT_LATE_AFTER_SWEEPS = 10;
+/** Up to this many pages before a root count their references only when it arrives, and take over those of the pages that they replace. */
+const PAGES_OF_SMALL_ROUND_MAX = 16;
 
 /**
  * Lowest bit of a page's state word: set once all the page's descendants are stored on this node. The other bits hold
@@ -169,9 +171,11 @@ export class Pages {
     this.recordBytes += segment.recordSizeAt(offset);
     this.#pagesAddedSinceFree++;
     if (!this.isCountingReferences) return;
-    this.#pinFoundPage(view, offset).arrivedBytes += segment.recordSizeAt(offset);
-    // Children come first, so most pages are whole at once. That leaves little to do when a root of many arrives.
+    const pinned = this.#pinFoundPage(view, offset);
     const body = offset + PAGE_BODY_OFFSET;
+    pinned.arrivedBytes += segment.recordSizeAt(offset);
+    if (pinned.names.length <= 3 * PAGES_OF_SMALL_ROUND_MAX && view.getUint16(body, true) !== 0) return;
+    // Children come first, so most pages are whole at once. That leaves little to do when a root of many arrives.
     if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0 || !this.hasAllDescendantPages(view, body)) return;
     this.#adjustChildReferenceCounts(view, body, REFERENCE_COUNT_UNIT);
     table.findAt(view, at);
@@ -248,32 +252,76 @@ export class Pages {
   }
 
   /**
-   * Like `hasAllDescendantPages`, for a root that is to replace the stored one at `heldView[held]`. A write leaves most children in their
-   * places, and those are whole. Hot path.
+   * Like `hasAllDescendantPages`, for a root or page that is to replace the whole one at `heldView[held]`. A write leaves most children in
+   * their places, and those are whole. Hot path.
    */
   hasAllPagesOfNextRoot(heldView: DataView, held: number, view: DataView, start: number): boolean {
+    const table = this.#table;
     const heldEnd = contentsOffset(heldView, held);
     for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES) {
       const heldAt = held + at - start;
       if (heldAt < heldEnd && isSameName(heldView, heldAt, view, at)) continue;
-      if (!this.#isSubtreeComplete(view, at, undefined, 0)) return false;
+      if (!table.findAt(view, at)) return false;
+      if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0) continue;
+      const { location } = table;
+      const isComplete =
+        heldAt < heldEnd && table.findAt(heldView, heldAt)
+          ? this.#withBodies(table.location, location, this.hasAllPagesOfNextRoot)
+          : this.#isSubtreeComplete(view, at, undefined, 0);
+      if (!isComplete) return false;
     }
     return true;
   }
 
-  /** Like `removeReferencesOfRoot` and then `addReferencesOfRoot`, but looks up no child that keeps its place. Hot path. */
+  /** Like `removeReferencesOfRoot` and then `addReferencesOfRoot`, but looks up no page that keeps its place. Hot path. */
   replaceReferencesOfRoot(hash: number, heldView: DataView, held: number, view: DataView, start: number): void {
+    this.#replaceReferences(heldView, held, view, start);
+    this.#unpinReachedPages(hash);
+  }
+
+  #replaceReferences(heldView: DataView, held: number, view: DataView, start: number): void {
     const heldBytes = contentsOffset(heldView, held) - held;
     const bytes = contentsOffset(view, start) - start;
     for (let at = CHILD_COUNT_BYTES; at < bytes || at < heldBytes; at += PAGE_NAME_BYTES) {
-      if (at < bytes && at < heldBytes && isSameName(heldView, held + at, view, start + at)) continue;
+      if (at < bytes && at < heldBytes) {
+        if (isSameName(heldView, held + at, view, start + at)) continue;
+        this.#handOverReferences(heldView, held + at, view, start + at);
+      }
       if (at < heldBytes) this.#adjustReferenceCount(heldView, held + at, -REFERENCE_COUNT_UNIT);
       if (at >= bytes) continue;
       if (!this.#isSubtreeComplete(view, start + at, undefined, 0))
         throw new Error('a root was stored without all of its pages');
       this.#adjustReferenceCount(view, start + at, REFERENCE_COUNT_UNIT);
     }
-    this.#unpinReachedPages(hash);
+  }
+
+  /** Makes a new page whole with the references of the page that it replaces, if that one is about to lose its own last reference. */
+  #handOverReferences(heldView: DataView, heldNameAt: number, view: DataView, nameAt: number): void {
+    const table = this.#table;
+    if (!table.findAt(view, nameAt) || (table.state & SUBTREE_COMPLETE_FLAG) !== 0) return;
+    const { location } = table;
+    if (!table.findAt(heldView, heldNameAt) || table.state !== REFERENCE_COUNT_UNIT + SUBTREE_COMPLETE_FLAG) return;
+    // If the old page lies below the new one, it is then counted anew.
+    table.state -= SUBTREE_COMPLETE_FLAG;
+    this.#withBodies(table.location, location, this.#replaceReferences);
+    table.findAt(view, nameAt);
+    table.state |= SUBTREE_COMPLETE_FLAG;
+  }
+
+  /** Verifies two pages, and calls a method with their bodies. */
+  #withBodies<Result>(
+    heldLocation: number,
+    location: number,
+    method: (heldView: DataView, held: number, view: DataView, start: number) => Result,
+  ): Result {
+    const segments = this.#segments;
+    const heldSegment = segments.segmentAt(heldLocation);
+    const segment = segments.segmentAt(location);
+    const heldOffset = segments.offsetAt(heldLocation);
+    const offset = segments.offsetAt(location);
+    verifyRecord(heldSegment, heldOffset);
+    verifyRecord(segment, offset);
+    return method.call(this, heldSegment.view, heldOffset + PAGE_BODY_OFFSET, segment.view, offset + PAGE_BODY_OFFSET);
   }
 
   /** Decrements the reference counts of the pages that a replaced or erased tree root points to. Hot path. */

@@ -46,6 +46,22 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     ],
   },
   {
+    name: 'shared-page-hands-over-its-references',
+    why: 'A page gives its references to the one that replaces it, although another root still reaches it.',
+    test: 'test/storage/pages.property.test.ts',
+    file: PAGES,
+    find: 'table.state !== REFERENCE_COUNT_UNIT + SUBTREE_COMPLETE_FLAG',
+    replace: '(table.state & SUBTREE_COMPLETE_FLAG) === 0',
+  },
+  {
+    name: 'next-root-trusts-an-inner-page',
+    why: 'An acceptor does not look below a new page that takes the place of an old one.',
+    test: 'test/storage/pages.property.test.ts',
+    file: PAGES,
+    find: 'this.#withBodies(table.location, location, this.hasAllPagesOfNextRoot)',
+    replace: 'true',
+  },
+  {
     name: 'pull-skips-any-held-page',
     why: 'A pull does not look below a page that the node holds, although that may have come without its children.',
     file: PAGES,
