@@ -263,13 +263,17 @@ export class SpaceKeys extends DatabaseKeys {
     return true;
   }
 
-  /** A hot key gives way only to one that was written twice since its own last write, so keys that take turns seldom move. */
+  /**
+   * A hot key gives way only to one that was written twice since its own last write, and between whose writes at most one branch of the
+   * tree has changed. So keys that take turns, or are written at random, seldom move.
+   */
   #makeRoomInRoot(lastMark: number): boolean {
     const { tree, hot } = this;
     if (hot === undefined || hot.count < HOT_KEYS_MAX) return true;
     const at = coldestOf(hot);
     const mark = tree.versionMark;
-    if (lastMark <= markOfHot(hot, at)) return false;
+    const changed = tree.top.marked().versions.filter((version) => version > lastMark).length;
+    if (lastMark <= markOfHot(hot, at) || changed > 1) return false;
     tree.versionMark = markOfHot(hot, at);
     tree.put(hot.keys[at], hot.items[at] as string);
     tree.versionMark = mark;

@@ -45,6 +45,17 @@ test('keys that take turns leave the root alone, and one that is written twice t
   t.is(space.one('get', 'k0'), '3');
 });
 
+test('keys that are written at random seldom displace a hot one', (t) => {
+  const [space, random] = [spaceWith(400), new SimRandom(1)];
+  let moves = 0;
+  for (let step = 0; step < 1000; step++) {
+    const before = hotNames(space);
+    space.one('incr', `k${random.below(400)}`);
+    if (before.length === HOT_KEYS_MAX && `${hotNames(space)}` !== `${before}`) moves++;
+  }
+  t.true(moves < 30, `${moves} moves`);
+});
+
 for (const seed of [1, 2, 3])
   test(`hot keys keep their values and versions, and no replaced value stays stored (${seed})`, (t) => {
     const [space, random] = [spaceWith(400), new SimRandom(seed)];
