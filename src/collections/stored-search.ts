@@ -75,7 +75,8 @@ export class StoredSearch {
   /** Whether the tree below the node at `at` has the sought key. Undefined if one of its pages cannot be located. */
   find(): boolean | undefined {
     for (;;) {
-      const hasMarks = this.skips(HAS_MARKS);
+      const hasMarks = this.place.bytes[this.at] === HAS_MARKS_BYTE;
+      if (hasMarks) this.at++;
       const tagged = this.varint();
       if ((tagged & 1) === 0) return this.#findInLeaf(tagged >>> 1, hasMarks);
       let children = 0;
@@ -95,7 +96,7 @@ export class StoredSearch {
       const tagged = this.varint();
       const isInline = (tagged & 1) === 0;
       const valueAt = this.at;
-      if (isInline) this.skip(tagged >>> 1);
+      if (isInline) this.#skip(tagged >>> 1);
       const mark = hasMarks ? this.#versionMark() : 0;
       if (order === 0) {
         this.mark = mark;
@@ -123,26 +124,13 @@ export class StoredSearch {
     return this.#enterChild(this.#valuePage) ? this.place.end : -1;
   }
 
-  /** Goes behind the node at `at`. */
-  skipNode(): void {
-    const hasMarks = this.skips(HAS_MARKS);
-    const tagged = this.varint();
-    for (let left = tagged >>> 1; left > 0; left--) {
-      this.skip(this.varint());
-      const first = this.varint();
-      if ((tagged & 1) === 1) this.varint();
-      else if ((first & 1) === 0) this.skip(first >>> 1);
-      if (hasMarks) this.#versionMark();
-    }
-  }
-
   /** Passes a key, and returns how it compares with the sought one. */
   #comparedKey(): number {
     const length = this.varint();
     const { bytes } = this.place;
     const { bytes: sought, end } = this.sought;
     const from = this.at;
-    this.skip(length);
+    this.#skip(length);
     for (let at = 0, shared = length < end ? length : end; at < shared; at++)
       if (bytes[from + at] !== sought[at]) return bytes[from + at] - sought[at];
     return length - end;
@@ -169,24 +157,8 @@ export class StoredSearch {
     return at > end ? malformed() : number;
   }
 
-  skip(length: number): void {
+  #skip(length: number): void {
     this.at += length;
     if (this.at > this.place.end) malformed();
-  }
-
-  /** Skips `text` if it comes next. */
-  skips(text: string): boolean {
-    const { bytes } = this.place;
-    for (let index = 0; index < text.length; index++)
-      if (bytes[this.at + index] !== text.charCodeAt(index)) return false;
-    this.skip(text.length);
-    return true;
-  }
-
-  /** A text after its length. */
-  sized(): string {
-    const length = this.varint();
-    this.skip(length);
-    return latin1Of(this.place.bytes, this.at - length, this.at);
   }
 }

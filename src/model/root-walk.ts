@@ -17,6 +17,9 @@ export function isMark(view: DataView, at: number, end: number, mark: number): b
 
 /** Walks through a root without decoding its tree. `start` is where its summary ends. The record need not be verified, so it stops at `end` whatever it finds. */
 class RootWalk {
+  /** What `findTop` has found: the offset of the hot keys, or 0, and that of the tree's top. */
+  hotAt = 0;
+  topAt = 0;
   #view: DataView = new DataView(new ArrayBuffer(0));
   #at = 0;
   #end = 0;
@@ -46,6 +49,26 @@ class RootWalk {
     return queues;
   }
 
+  /** False if the root has a journal or buckets in the place of its top. Hot path. */
+  findTop(view: DataView, start: number, end: number): boolean {
+    const idle = this.#view;
+    this.#walkToTop(view, start, end);
+    const hasTop = !this.#skipsMark(Mark.buckets) && !this.#skipsMark(Mark.journal);
+    this.#view = idle;
+    return hasTop;
+  }
+
+  /** Where the node at `at` ends. */
+  endOfNode(view: DataView, at: number, end: number): number {
+    const idle = this.#view;
+    this.#view = view;
+    this.#at = at;
+    this.#end = end;
+    this.#skipNode();
+    this.#view = idle;
+    return this.#at;
+  }
+
   sized(): string {
     const length = Math.max(0, Math.min(this.varint(), this.#end - this.#at));
     const { buffer, byteOffset } = this.#view;
@@ -60,13 +83,21 @@ class RootWalk {
     if (this.#skipsMark(Mark.fieldTimes)) this.#at += ROOT_TIMES_BYTES;
   }
 
-  /** Returns their number. */
-  #walkToReplies(view: DataView, start: number, end: number): number {
+  /** Returns whether the root has jobs. */
+  #walkToTop(view: DataView, start: number, end: number): boolean {
     this.#begin(view, start, end);
     const hasJobs = this.#skipsMark(Mark.jobs);
-    let hasMarks = false;
     if (hasJobs) readQueues(this);
-    if (this.#skipsMark(Mark.hot)) this.#skipNode();
+    this.hotAt = this.#skipsMark(Mark.hot) ? this.#at : 0;
+    if (this.hotAt !== 0) this.#skipNode();
+    this.topAt = this.#at;
+    return hasJobs;
+  }
+
+  /** Returns their number. */
+  #walkToReplies(view: DataView, start: number, end: number): number {
+    const hasJobs = this.#walkToTop(view, start, end);
+    let hasMarks = false;
     if (this.#skipsMark(Mark.buckets)) {
       this.#skipNumbers(this.varint() + 5);
       this.#skipText();

@@ -1,14 +1,13 @@
 import { CollectionType, OutgoingBuffer, textBytes } from '@memdb/protocol';
-import { BUCKETS_MARK, HOT_MARK, JOURNAL_MARK } from '../../collections/collection.js';
 import { STRING_TYPE } from '../../collections/entry.js';
 import type { PointReader, StoredRead } from '../../collections/executor.js';
 import { memberHashAt } from '../../collections/member-key.js';
 import { versionOfNumber } from '../../collections/spaces/space-keys.js';
 import { SpaceRange } from '../../collections/spaces/space-range.js';
 import type { StoredSearch } from '../../collections/stored-search.js';
-import { FIELD_TIMES_MARK, ROOT_TIMES_BYTES } from '../../model/field-times.js';
+import { timesOfRoot } from '../../model/field-times.js';
 import { COLLECTION_SUMMARY_BYTES, contentsOffset } from '../../model/page.js';
-import { JOBS_MARK, readQueues } from '../../model/queue-facts.js';
+import { ROOT_WALK } from '../../model/root-walk.js';
 import { Span } from '../../model/span.js';
 import { beginBulk, writeReply } from '../commands/core/resp-writer.js';
 import { versionAt } from './transaction-runner.js';
@@ -31,9 +30,7 @@ export class PointReads implements PointReader {
   readonly #value: Span = new Span();
   #root: Span = this.#reply;
   #commands: Span = this.#reply;
-  /** The offsets in the root of the hot keys, or 0, and of the tree's top. And those of the word that was read last. */
-  #hot = 0;
-  #top = 0;
+  /** Of the word that was read last. */
   #wordStart = 0;
   #wordEnd = 0;
 
@@ -48,10 +45,12 @@ export class PointReads implements PointReader {
     const summary = contentsOffset(root.view, root.start);
     const type = root.bytes[summary];
     if (length > REQUEST_BYTES_MAX || isInSpace !== (type === CollectionType.space)) return undefined;
-    if (!this.#findTop(root, summary + COLLECTION_SUMMARY_BYTES, nowMs)) return undefined;
+    if ((timesOfRoot(root.view, root.start)?.firstMs ?? Number.POSITIVE_INFINITY) <= nowMs) return undefined;
+    if (!ROOT_WALK.findTop(root.view, summary + COLLECTION_SUMMARY_BYTES, root.start + root.length)) return undefined;
     const out = this.#out;
     const version = versionAt(bytes, start);
     let replies = 0;
+    this.#root = root;
     this.#commands = commands;
     this.#wordEnd = start + 1;
     out.end = 4;
@@ -69,21 +68,6 @@ export class PointReads implements PointReader {
     return replies === 0 || Math.max(length, out.end) > valueBytesMax
       ? undefined
       : this.#reply.point(out.bytes, out.view, 0, out.end);
-  }
-
-  #findTop(root: Span, from: number, nowMs: number): boolean {
-    const search = this.#search;
-    search.enterRoot(root, from);
-    if (search.skips(FIELD_TIMES_MARK)) {
-      if (root.view.getFloat64(search.at, true) <= nowMs) return false;
-      search.skip(ROOT_TIMES_BYTES);
-    }
-    if (search.skips(JOBS_MARK)) readQueues(search);
-    this.#root = root;
-    this.#hot = search.skips(HOT_MARK) ? search.at : 0;
-    if (this.#hot !== 0) search.skipNode();
-    this.#top = search.at;
-    return !search.skips(JOURNAL_MARK) && !search.skips(BUCKETS_MARK);
   }
 
   /** Runs the command whose name was read last. False if it is left to the commands. */
@@ -117,8 +101,8 @@ export class PointReads implements PointReader {
 
   #versions(count: number): boolean {
     const search = this.#search;
-    search.enterRoot(this.#root, this.#top);
-    search.skipNode();
+    const { view, start, length } = this.#root;
+    search.enterRoot(this.#root, ROOT_WALK.endOfNode(view, ROOT_WALK.topAt, start + length));
     search.varint();
     const firstVersion = search.varint();
     const versionFloor = search.varint();
@@ -166,9 +150,9 @@ export class PointReads implements PointReader {
       sought.view.setInt32(0, hash);
     } else sought.bytes[0] = BY_NAME;
     for (let at = 0; at < length; at++) sought.bytes[prefixBytes + at] = bytes[from + at];
-    search.enterRoot(this.#root, this.#hot);
-    if (this.#hot !== 0 && search.find()) return true;
-    search.enterRoot(this.#root, this.#top);
+    search.enterRoot(this.#root, ROOT_WALK.hotAt);
+    if (ROOT_WALK.hotAt !== 0 && search.find()) return true;
+    search.enterRoot(this.#root, ROOT_WALK.topAt);
     return search.find();
   }
 
