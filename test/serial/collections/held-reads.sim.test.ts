@@ -148,6 +148,14 @@ test('while rounds wait for their share of a turn, reads queue behind them', asy
   t.is(count('held_reads'), 1);
 });
 
+test('a read that comes back before its coordinator has heard of a new epoch gets the quorum of that epoch', async (t) => {
+  const { coordinator } = await stageOf(t);
+  const [old] = coordinator.options.sets.sets;
+  t.deepEqual(coordinator.majorityOf(old), { current: 2, next: 0 });
+  const moving = { ...old, members: [...old.members, 4], nextMask: 0b1110, nextMajority: 2 };
+  t.deepEqual(coordinator.majorityOf(moving), { current: 2, next: 2 });
+});
+
 test('held replies take bounded memory', async (t) => {
   const { stage, coordinator, holdAnswers } = await stageOf(t);
   const value = 'v'.repeat(2 ** 18);
