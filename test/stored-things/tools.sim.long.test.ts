@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Bench, type Row, rowsOf } from './bench.js';
 import { MARK, THINGS } from './things.js';
-import { type Cell, extras, Facts, TOOLS, TOOLS_FOR_ONE, WHOLE_RESTORE } from './tools.js';
+import { type Cell, extras, Facts, plural, TOOLS, TOOLS_FOR_ONE, WHOLE_RESTORE } from './tools.js';
 
 /** Each kind of stored thing against each tool. A cell checks the data, the figures that are printed, and the exit code. */
 
@@ -60,7 +60,7 @@ for (const things of GROUPS.values()) {
 
     const says = [
       `${it.keys + bench.neighbourKeys} keys`,
-      it.counters > 0 && `${it.counters} counters`,
+      it.counters > 0 && plural(it.counters, 'counter'),
       'restored',
       ...extras(it),
     ];

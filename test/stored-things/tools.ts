@@ -58,7 +58,7 @@ export class Facts {
   }
 }
 
-const plural = (count: number, one: string): string => `${count} ${one}${count === 1 ? '' : 's'}`;
+export const plural = (count: number, one: string): string => `${count} ${one}${count === 1 ? '' : 's'}`;
 /** The jobs, receipts and indexes that there are, in words. */
 export const extras = ({ jobs, receipts, indexes }: Pick<Facts, 'jobs' | 'receipts' | 'indexes'>): Cell['says'] => [
   jobs > 0 && plural(jobs, 'job'),
@@ -83,7 +83,7 @@ function restore(it: Facts, options: string, cell: Omit<Cell, 'run'>): Cell {
 }
 
 const restoredKeys = ({ keys, spaces, counters }: Facts, verb = 'restored'): Cell['says'] => [
-  `${keys} keys${counters > 0 ? ` and ${counters} counters` : ''} ${verb}`,
+  `${keys} keys${counters > 0 ? ` and ${plural(counters, 'counter')}` : ''} ${verb}`,
   spaces > 0 && `${keys} keys of the backup are in ${plural(spaces, 'space')}`,
 ];
 const restored = (it: Facts): Cell['says'] => [held(it), ...restoredKeys(it), ...extras(it)];
@@ -98,7 +98,7 @@ function restoreOfLost(it: Facts, options: string, isChosen = true): Cell {
 /** What a merge says of things that have changed. */
 const kept = ({ keys, lacking, counters }: Facts): Cell['says'] => [
   keys > lacking && `${keys - lacking} keys existed`,
-  counters > 0 && `${counters} counters had a value`,
+  counters > 0 && `${plural(counters, 'counter')} had a value`,
 ];
 
 const storedKeys = ({ exported, spaces, counters, libraries }: Facts): Cell['says'] => [
@@ -167,7 +167,7 @@ export const TOOLS: Record<string, (it: Facts) => Cell | false> = {
   'backups --verify': (it) => ({
     run: 'backups --from B --at 1 --verify',
     from: 'lost',
-    says: ['is sound', figure(it), `${it.counters} counters`, ...extras(it)],
+    says: ['is sound', figure(it), plural(it.counters, 'counter'), ...extras(it)],
   }),
 
   restore: (it) => restoreOfLost(it, '--allow-loss --skip-size-check'),

@@ -9,6 +9,7 @@ import { type Side, sideOf } from '../../backup/history/sides.js';
 import { describeTorn, salvageShortfalls } from '../../backup/salvaged-text.js';
 import { withKeysCounted } from '../../backup/take/back-up.js';
 import { describeDamage } from '../../backup/verify-backup.js';
+import { countWithNoun } from '../../migrate/omissions.js';
 import { databaseName, ownedAs } from '../../model/database-names.js';
 import { openEncryptedScratchFile } from '../../platform/disk/encrypted-scratch-file.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -222,7 +223,8 @@ async function verify(history: History, options: BackupsOptions, context: CliCon
   for (const shortfall of shortfalls) report.note(`memdb: ${shortfall}`);
   const isWhole = torn + shortfalls.length === 0;
   if (!isWhole) context.exitCode = ExitCode.failed;
-  const counts = `${keys} keys${keys === 0 ? '' : ` (${figuresText(figuresOf({ keys: databases, mainStores, applications }))})`} and ${counters} counters`;
+  const figures = keys === 0 ? '' : ` (${figuresText(figuresOf({ keys: databases, mainStores, applications }))})`;
+  const counts = `${keys} keys${figures} and ${countWithNoun(counters, 'counter')}`;
   report.result(
     {
       ...document,

@@ -85,7 +85,7 @@ test('an application is made, used through every door, limited, restored and rem
   }
   t.true(stored >= 15 && stored <= 17, `${stored}`);
   await Promise.all([db.delete('k'), db.delete('sum'), db.counter('c').delete(), redis.flushall()]);
-  t.regex(await memdb('restore --from backups --app shop'), /^2 keys and 1 counters restored/);
+  t.regex(await memdb('restore --from backups --app shop'), /^2 keys and 1 counter restored/);
   t.deepEqual([await db.get('k'), await db.atomic().get('k'), await db.counter('c').get()], ['plain', 'atomic', 5n]);
 
   await redis.client('SETNAME', 'forgotten');

@@ -57,7 +57,7 @@ test.serial(
     const restored = await runMemDb(t, ['restore', '--from', join(directory, 'left')], there);
     t.is(restored.code, 0, restored.stderr);
     t.regex(restored.stderr, /the last writes may be missing/);
-    t.regex(restored.stdout.toString(), new RegExp(`^${KEYS - 1} keys and 1 counters restored`));
+    t.regex(restored.stdout.toString(), new RegExp(`^${KEYS - 1} keys and 1 counter restored`));
     for (const key of [1, KEYS - 1]) {
       t.is((await runMemDb(t, ['get', `k${key}`], there)).stdout.toString(), `v${key}`);
     }

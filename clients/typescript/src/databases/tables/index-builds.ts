@@ -55,6 +55,7 @@ export async function afterBuild<Result>(
 function failOfBuild(error: MemDbError, building: MemDbError): never {
   const { code, retryable, isLasting, node } = error;
   const advice = code === 'not-permitted' ? " Call the table's prepare() with an access key that may write." : '';
-  const message = `The index ${JSON.stringify(building.index)} is not complete, and cannot be built now.${advice} ${error.message}`;
+  const reason = error.message.replace(/^[a-z]+ /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
+  const message = `The index ${JSON.stringify(building.index)} is not complete, and cannot be built now.${advice} ${reason}`;
   throw new MemDbError(code, message, { outcome: 'not-applied', retryable, isLasting, node, cause: error });
 }
