@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { type Children, freePort } from './children.js';
 import type { Child } from './servers/child.js';
 import { spread } from './statistics.js';
 
-const RELAY_FILE = fileURLToPath(new URL('./generators/relay-process.js', import.meta.url));
+const RELAY_FILE = join(import.meta.dirname, 'generators/relay-process.js');
 const PROBES = 51;
 
 /** Puts servers into zones of their own: the others reach a server at a **far** port, through a relay that delays each byte. */

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { type InputOptions, type OutputOptions, type Plugin, rolldown } from 'rolldown';
 import { type ExportsOf, HotPathRewrites } from './hot-path-rewrites.js';
 
@@ -16,7 +16,7 @@ interface OutputFile {
   readonly contents: string | Uint8Array;
 }
 
-const root = fileURLToPath(new URL('../../', import.meta.url));
+const root = join(import.meta.dirname, '../..');
 const folder = 'dist/program';
 
 /** The entry points: the program, the disk worker thread, and the script thread. */

@@ -6,9 +6,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const folder = fileURLToPath(new URL('../../clustermanager/', import.meta.url));
+const folder = join(import.meta.dirname, '../../clustermanager');
 const config = join(folder, 'dashboard/vite.config.ts');
 
 const changed = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
@@ -23,6 +22,6 @@ if (changed(join(folder, 'dist/dashboard/index.html')) <= newest) {
   });
   if (status !== 0) process.exit(status ?? 1);
 }
-const beside = fileURLToPath(new URL('../program/dashboard', import.meta.url));
+const beside = join(import.meta.dirname, '../program/dashboard');
 rmSync(beside, { recursive: true, force: true });
 cpSync(join(folder, 'dist/dashboard'), beside, { recursive: true });

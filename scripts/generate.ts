@@ -5,9 +5,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-const root = fileURLToPath(new URL('../../', import.meta.url));
+const root = join(import.meta.dirname, '../..');
 const folder = process.argv[2] ?? join(root, 'clustermanager/src/grpc/generated');
 mkdirSync(folder, { recursive: true });
 execFileSync(

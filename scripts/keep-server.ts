@@ -3,7 +3,7 @@
  * it in a process of its own.
  */
 import { createRequire } from 'node:module';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 interface KeptProgram {
   run(file: string): object;
@@ -11,5 +11,5 @@ interface KeptProgram {
 }
 
 const { run, keep } = createRequire(import.meta.url)('../../bin/kept-program.js') as KeptProgram;
-const program = run(fileURLToPath(new URL('../program/platform/server.cjs', import.meta.url)));
+const program = run(join(import.meta.dirname, '../program/platform/server.cjs'));
 process.once('exit', () => keep(program));

@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { devNull } from 'node:os';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
-export const CHART: string = fileURLToPath(new URL('../../etc/helm/memdb', import.meta.url));
-export const MANIFEST: string = fileURLToPath(new URL('../../etc/kubernetes/memdb.yaml', import.meta.url));
+export const CHART: string = join(import.meta.dirname, '../../etc/helm/memdb');
+export const MANIFEST: string = join(import.meta.dirname, '../../etc/kubernetes/memdb.yaml');
 
 const HEADER = `# Three nodes on three machines and the manager, for any namespace. docs/reference/kubernetes.md says how to connect.
 # \`npm run manifest\` renders this file from the chart in etc/helm/memdb.

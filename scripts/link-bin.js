@@ -3,9 +3,9 @@
  * that it is in. Run by `prepare`, after `npm ci`.
  */
 import { existsSync, lstatSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
-const modules = fileURLToPath(new URL('../node_modules', import.meta.url));
+const modules = join(import.meta.dirname, '../node_modules');
 const link = `${modules}/.bin/memdb`;
 
 if (existsSync(modules)) {

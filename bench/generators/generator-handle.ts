@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { ChildOptions, Children } from '../children.js';
 import type { Child } from '../servers/child.js';
 import type { Answer, CallsSetup, Credentials, Job, QueueSetup, RunResult, ScaleSetup } from './jobs.js';
@@ -7,15 +7,15 @@ import { redisPassword } from './redis-opening.js';
 /** Jobs that say what they found. */
 type Measured = Job & { readonly kind: 'closed' | 'load' };
 
-const GENERATOR_FILE = fileURLToPath(new URL('./generator-process.js', import.meta.url));
-const PIPELINE_FILE = fileURLToPath(new URL('./pipeline-process.js', import.meta.url));
-const GROUP_FILE = fileURLToPath(new URL('./group-process.js', import.meta.url));
-const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
-const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
-const CALLS_FILE = fileURLToPath(new URL('./calls-process.js', import.meta.url));
-const JAVA_FILE = fileURLToPath(new URL('./java-process.js', import.meta.url));
-const SCALE_FILE = fileURLToPath(new URL('./scale-process.js', import.meta.url));
-const COORDINATION_FILE = fileURLToPath(new URL('./coordination-process.js', import.meta.url));
+const GENERATOR_FILE = join(import.meta.dirname, 'generator-process.js');
+const PIPELINE_FILE = join(import.meta.dirname, 'pipeline-process.js');
+const GROUP_FILE = join(import.meta.dirname, 'group-process.js');
+const BULLMQ_FILE = join(import.meta.dirname, 'bullmq-process.js');
+const CLIENT_FILE = join(import.meta.dirname, 'client-process.js');
+const CALLS_FILE = join(import.meta.dirname, 'calls-process.js');
+const JAVA_FILE = join(import.meta.dirname, 'java-process.js');
+const SCALE_FILE = join(import.meta.dirname, 'scale-process.js');
+const COORDINATION_FILE = join(import.meta.dirname, 'coordination-process.js');
 
 /** A process that sends pre-encoded requests. Credentials are for MemDB. */
 export function startGenerator(

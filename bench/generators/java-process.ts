@@ -1,12 +1,12 @@
 /** The process that builds the Java client, and lets `JavaCallers.java` run the rounds. */
 import { execFileSync, spawn } from 'node:child_process';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
 import { cpuNanoseconds, startCpuMeter } from '../usage.js';
 import type { CallsSetup, Job, RunResult } from './jobs.js';
 import { serveJobs } from './serve-jobs.js';
 
-const inCheckout = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
+const inCheckout = (path: string): string => join(import.meta.dirname, '../../..', path);
 
 const { url, call, callers }: CallsSetup = JSON.parse(process.env.MEMDB_BENCH_SETUP ?? '');
 const jar = execFileSync(inCheckout('clients/java/build.sh'), [process.argv[2]], { encoding: 'utf8' }).trim();

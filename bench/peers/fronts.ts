@@ -1,13 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type Children, freePort } from '../children.js';
 import type { Child } from '../servers/child.js';
 import { commandFor, type MemdbPeer } from './memdb.js';
 import type { Peer } from './peer.js';
 
-const BARE_HTTP_FILE = fileURLToPath(new URL('../generators/bare-http-process.js', import.meta.url));
+const BARE_HTTP_FILE = join(import.meta.dirname, '../generators/bare-http-process.js');
 
 /** The URLs at which a store takes HTTP and gRPC, and the process that serves those if the store itself does not. */
 export interface Front {

@@ -3,7 +3,6 @@ import { get, type IncomingMessage } from 'node:http';
 import { get as getOverTls } from 'node:https';
 import { delimiter, dirname, join } from 'node:path';
 import { text as textOf } from 'node:stream/consumers';
-import { fileURLToPath } from 'node:url';
 import { type Children, freePort, freePorts, SERVER_CORE } from '../children.js';
 import type { Distance } from '../distance.js';
 import type { Credentials } from '../generators/jobs.js';
@@ -12,7 +11,7 @@ import { newKey, writeKeysFile } from '../servers/keys-file.js';
 import type { Peer } from './peer.js';
 
 /** The checkout that the benchmark belongs to. */
-const CHECKOUT: string = fileURLToPath(new URL('../../..', import.meta.url));
+const CHECKOUT: string = join(import.meta.dirname, '../../..');
 /** What a server finds: this very runtime under its name, and what `bin/memdb.js` sets when it is the one to be started. */
 const ENVIRONMENT: Readonly<Record<string, string>> = {
   PATH: `${dirname(process.execPath)}${delimiter}${process.env.PATH}`,

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type Context, type Part, partOfLoads } from '../context.js';
 import { countRoundTrips, countSyncs } from './waits.js';
 
-const PROGRAM = fileURLToPath(new URL('../micro/counts.js', import.meta.url));
+const PROGRAM = join(import.meta.dirname, '../micro/counts.js');
 
 /** Each load has a heap of its own. */
 function countsOf(load: string): (context: Context) => Promise<void> {

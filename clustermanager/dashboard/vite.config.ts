@@ -1,13 +1,13 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { defineConfig } from 'vite';
 
 export default defineConfig({
-  root: fileURLToPath(new URL('.', import.meta.url)),
+  root: import.meta.dirname,
   // The page finds its files below whatever path a proxy gives it.
   base: './',
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
-    outDir: fileURLToPath(new URL('../dist/dashboard', import.meta.url)),
+    outDir: join(import.meta.dirname, '../dist/dashboard'),
     emptyOutDir: true,
     target: 'es2022',
     modulePreload: false,

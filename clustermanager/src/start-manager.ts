@@ -65,10 +65,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
     world,
   );
   const keyLinks = new KeyLinks(options, world);
-  let onReady = (): void => {};
-  const connected = new Promise<void>((resolve) => {
-    onReady = resolve;
-  });
+  const { promise: connected, resolve: onReady } = Promise.withResolvers<void>();
   const noteReadiness = (): void => {
     if (readiness.reason() === undefined) onReady();
   };

@@ -7,11 +7,6 @@ export function textOfUtf8(bytes: Uint8Array): string | undefined {
   return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : undefined;
 }
 
-/** False for text with half of a surrogate pair, such as JSON's "\ud800", which UTF-8 would store as U+FFFD. */
-export function isWellFormed(text: string): boolean {
-  return text.isWellFormed();
-}
-
 /**
  * Decodes base64 or base64url, with or without padding and line breaks. Undefined for any other text, of which
  * `Buffer.from` would decode a part.

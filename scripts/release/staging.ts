@@ -2,10 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 /** The root of the checkout. */
-export const root: string = fileURLToPath(new URL('../../..', import.meta.url));
+export const root: string = join(import.meta.dirname, '../../..');
 
 /** The fields of a package.json that released packages inherit. */
 export interface Manifest {

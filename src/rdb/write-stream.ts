@@ -120,8 +120,7 @@ function writeGroup(
     out.rawId(id);
     out.integer(deliveredAtMs, 8);
     out.length(deliveries);
-    if (!owned.has(consumer)) owned.set(consumer, []);
-    owned.get(consumer)?.push(id);
+    owned.getOrInsert(consumer, []).push(id);
   }
   out.length(owned.size);
   for (const [consumer, ids] of owned) {

@@ -68,8 +68,7 @@ export class NewReplicaStartLsns {
   }
 
   #setStartLsn({ partition, node, lsn }: StreamStartEntry): void {
-    const lsns = this.#lsns.get(node) ?? new Map<number, number>();
-    this.#lsns.set(node, lsns);
+    const lsns = this.#lsns.getOrInsertComputed(node, () => new Map<number, number>());
     lsns.set(partition, lsn);
   }
 

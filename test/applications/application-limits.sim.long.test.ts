@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import { clusterHealth, type NodeHealth } from '@memdb/protocol';
 import type { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { createApplication, isRefused, operatorOf, usedAt } from '../provisioning/staged-applications.js';
 
 const LIMIT = 256 * 1024;
@@ -51,7 +51,7 @@ staged(
   {},
   async (t, stage) => {
     const db = await createApplication(stage, 'shop', SMALL);
-    for (const counters of [false, true]) void all(db.watch({ counters })).catch(() => {});
+    for (const counters of [false, true]) void Array.fromAsync(db.watch({ counters })).catch(() => {});
     const writes = [
       (key: string) => db.set(key, 'v').then(() => db.delete(key)),
       (key: string) => db.counter(key, { ttlMs: 100 }).add(1n),
@@ -102,7 +102,7 @@ staged("a node's eviction takes keys only of an application that evicts any key"
       await Promise.all(Array.from({ length: 100 }, (_, at) => stage.db.set(`page${round}.${at}`, 'v')));
       await stage.pause(300);
     }
-    return Promise.all(dbs.map(async (db) => (await all(db.keys())).length));
+    return Promise.all(dbs.map(async (db) => (await Array.fromAsync(db.keys())).length));
   };
   for (const db of dbs)
     for (let at = 0; at < 10; at++)
@@ -120,7 +120,7 @@ staged(
     let stored = 0;
     while (stored < 1000 && !(await isRefused(db.set(`k${stored}`, 'v')))) stored++;
     t.true(stored < 1000);
-    t.is((await all(db.keys())).length, stored);
+    t.is((await Array.fromAsync(db.keys())).length, stored);
   },
 );
 
@@ -132,7 +132,8 @@ for (const nodes of [1, 6])
       const db = await createApplication(stage, 'cache', { memory: 2 * LIMIT, databases: 8, eviction: 'allkeys-lru' });
       const databases = Array.from({ length: 8 }, (_, at) => db.atomic(at));
       const entries = Array.from({ length: 50 }, (_, at): [string, string] => [`k${at}`, 'x'.repeat(1060)]);
-      const sizes = (): Promise<number[]> => Promise.all(databases.map(async (one) => (await all(one.keys())).length));
+      const sizes = (): Promise<number[]> =>
+        Promise.all(databases.map(async (one) => (await Array.fromAsync(one.keys())).length));
       for (const database of databases) await database.setMany(entries);
       await stage.pause(1000);
       t.deepEqual(await sizes(), Array(8).fill(50));
@@ -201,6 +202,6 @@ for (const isRestarted of [false, true])
       await stage.pause(8000);
       cluster.start(['n1', 'n2']);
       await stage.pause(8000);
-      t.is((await all(db.keys())).length, 40);
+      t.is((await Array.fromAsync(db.keys())).length, 40);
     },
   );

@@ -5,7 +5,7 @@ import { salvageLogs } from '../../src/backup/take/salvage-logs.js';
 import { withMethods } from '../../src/cli/cluster/client-views.js';
 import { registerPromote } from '../../src/cli/commands/promote.js';
 import { Applications } from '../../src/provisioning/applications.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { runCommand } from '../harness/simulator/actors/command-line.js';
 import { BackupStage } from './backup-stage.js';
@@ -37,7 +37,7 @@ staged('a restore brings spaces back with all types and expiries, but not what h
   t.like(await stage.beginRestore({ client: undefined }), { keys: 2512, spaces: 3, keysInSpaces: 2511, expired: 3 });
   t.like(await stage.beginRestore(), { written: 2512, differing: 0, shortfalls: [] });
   t.deepEqual(await readTenants(db), saved);
-  t.deepEqual((await all(db.keys())).sort(), ['large', 'plain', 't1', 't10']);
+  t.deepEqual((await Array.fromAsync(db.keys())).sort(), ['large', 'plain', 't1', 't10']);
 });
 
 staged(
@@ -49,7 +49,7 @@ staged(
     for (const name of NAMES) {
       await db.deleteRange({ start: 'a' });
       t.like(await stage.beginRestore(only(name)), { written: SIZES[name], shortfalls: [] });
-      t.deepEqual(await all(db.keys()), [name]);
+      t.deepEqual(await Array.fromAsync(db.keys()), [name]);
       const space = db.space(name);
       await Promise.all([space.deleteRange({ start: 'l' }), space.set('added', 'later'), space.persist()]);
       const changed = await readTenants(db, [name]);
@@ -95,7 +95,7 @@ staged('a merge keeps a space that a client creates while the restore writes it'
     written: 0,
     missing: 2511,
   });
-  for (const name of NAMES) t.deepEqual(await all(db.space(name).keys()), ['new']);
+  for (const name of NAMES) t.deepEqual(await Array.fromAsync(db.space(name).keys()), ['new']);
 });
 
 staged(
@@ -134,7 +134,7 @@ test.serial('a tenant that has lost half of its keys gets them back, beside itse
   const acme = db.space('shop:tenant:acme');
   const contents = async (name: string) =>
     Object.fromEntries(
-      (await stage.settle(all(db.space(`shop:${name}`).range()))).map(({ key, value }) => [key, value]),
+      (await stage.settle(Array.fromAsync(db.space(`shop:${name}`).range()))).map(({ key, value }) => [key, value]),
     );
   const before = { 'doc:1': 'a', 'doc:2': 'b', plan: 'pro', seats: '5' };
   await stage.settle(acme.setMany(Object.entries(before)));
@@ -208,7 +208,10 @@ staged('a space is whole or absent after an interruption at any write, and after
     await small.db.space('t10').set('old', 'stays');
     const { shortfalls } = await small.beginRestore({ ...only('t10'), target: stage.target(), existing: 'overwrite' });
     t.regex(shortfalls.join(), /1 values are not restored/);
-    t.deepEqual([await all(small.db.keys()), await all(small.db.space('t10').keys())], [['t10'], ['old']]);
+    t.deepEqual(
+      [await Array.fromAsync(small.db.keys()), await Array.fromAsync(small.db.space('t10').keys())],
+      [['t10'], ['old']],
+    );
   };
   await small.settle(restore());
 });
@@ -223,7 +226,7 @@ test.serial(
     await stage.backup();
     await stage.settle(trial.drop().then(() => stage.pause(6000)));
     t.like(await stage.restore(), { keys: 0, spaces: 1, expired: 1, shortfalls: [] });
-    t.deepEqual(await stage.settle(Promise.all([trial.expiresAt(), all(trial.keys())])), [expiresAt, []]);
+    t.deepEqual(await stage.settle(Promise.all([trial.expiresAt(), Array.fromAsync(trial.keys())])), [expiresAt, []]);
 
     const older = new BackupStage(2, { awaits: true, formats: new Map([['n1', 9]]) });
     await older.settle(older.pause(7000));
@@ -262,7 +265,7 @@ staged('the spaces of an application are restored with it, or alone', {}, async 
   t.deepEqual(await readTenants(db, names), saved);
   for (const name of names) await db.space(name).drop();
   t.like(await stage.beginRestore({ app: 'shop', client, partOfApp: { space: 't1' } }), { written: 4 });
-  t.deepEqual(await all(db.keys()), ['shop:t1']);
+  t.deepEqual(await Array.fromAsync(db.keys()), ['shop:t1']);
 });
 
 staged('a merge needs room only for the keys that a space lacks', {}, async (t, stage) => {

@@ -1,7 +1,6 @@
 import type { Client } from '@memdb/client';
 import { sendCommands } from '@memdb/client/tools';
 import { byteText, type RespValue } from '@memdb/protocol';
-import { all } from '../client/support/staged.js';
 
 const shown = (reply: RespValue): unknown =>
   reply instanceof Uint8Array ? byteText(reply) : Array.isArray(reply) ? reply.map(shown) : reply;
@@ -66,7 +65,7 @@ export async function readTenants(
   const read = async (name: string): Promise<unknown> => {
     const space = db.space(name);
     const keys: Record<string, unknown> = {};
-    for (const { key, value, collection } of await all(space.range())) {
+    for (const { key, value, collection } of await Array.fromAsync(space.range())) {
       // Of the many numbered strings, none has an expiry.
       if (/^k\d/.test(key)) keys[key] = value;
       else {

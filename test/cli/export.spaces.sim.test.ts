@@ -1,5 +1,5 @@
 import { readTenants, writeTenants } from '../backup/tenants.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { application, fileWith, linesOf } from './sim-application.js';
 
 const NAMES = ['t1', 't10', 'large'];
@@ -32,7 +32,7 @@ staged('spaces are exported, imported into another application, compared and mir
   t.regex((await run('import', '--space', 't')).text, /has no whole space "t"/);
   t.regex((await run('import', '--mirror', '--yes')).text, /^1 key stored .*; 2511 unchanged; 1 removed/m);
   t.deepEqual(Object.values(await readTenants(stage.db, of('copy'))), saved);
-  t.deepEqual((await all(copy.db.keys())).sort(), ['large', 'plain', 't1', 't10']);
+  t.deepEqual((await Array.fromAsync(copy.db.keys())).sort(), ['large', 'plain', 't1', 't10']);
 
   const one = (await shop.memdb(['export', '--space', 't1'])).text.trim().split('\n');
   t.deepEqual(new Set(one.map((line) => JSON.parse(line).space)), new Set(['t1']));
@@ -120,18 +120,21 @@ staged('an import stores a space whole or not at all', {}, async (t, stage) => {
     const { code, text } = await memdb(['import', 'f.jsonl', '--replace-spaces'], fileWith(file));
     t.is(code, 1, text);
     t.regex(text, reason);
-    t.deepEqual([await all(db.space('a').keys()), await all(db.spaces())], [['old'], ['a']]);
+    t.deepEqual([await Array.fromAsync(db.space('a').keys()), await Array.fromAsync(db.spaces())], [['old'], ['a']]);
   }
   const apart = fileWith(linesOf(line('a', '1'), line('c', '1'), line('a', '2')));
   const ofFile = await memdb(['import', 'f.jsonl'], apart);
   t.regex(`${ofFile.code} ${ofFile.text}`, /^1 .*"a" is left out: its lines must follow each other/s);
-  t.deepEqual([await all(db.space('a').keys()), await all(db.space('c').keys())], [['old'], ['1']]);
+  t.deepEqual(
+    [await Array.fromAsync(db.space('a').keys()), await Array.fromAsync(db.space('c').keys())],
+    [['old'], ['1']],
+  );
   const ofPipe = await memdb(['import', '-'], { ...apart, isFile: () => false });
   t.regex(`${ofPipe.code} ${ofPipe.text}`, /^1 .*line 3 .* may now hold only its first lines/s);
   t.like(
     await memdb(['import', 'f.csv', '--replace-spaces'], fileWith('space,key,value,ttl\na,plan,pro,\na,otp,7,1m\n')),
     { code: 0 },
   );
-  t.deepEqual(await all(db.space('a').keys()), ['otp', 'plan']);
+  t.deepEqual(await Array.fromAsync(db.space('a').keys()), ['otp', 'plan']);
   t.not((await db.space('a').getVersion('otp')).expiresAt, undefined);
 });

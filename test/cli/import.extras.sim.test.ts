@@ -2,7 +2,7 @@ import { type JOB_STATES, ONCE_MS } from '@memdb/protocol';
 import type { ExecutionContext } from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
 import { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { intercepted } from '../harness/support/intercepted-client.js';
 import { commit, RawSpace } from '../harness/support/raw-space.js';
 import { application, fileWith, linesOf } from './sim-application.js';
@@ -86,7 +86,7 @@ forBoth(
         t.deepEqual(jobs.map(({ data }) => Number(data)).sort(), [first, first + 1, first + 2]);
         for (const job of jobs) await space.done(job);
       }
-      t.deepEqual(await all(db.keys()), ['shop:t'], 'no staging key is left');
+      t.deepEqual(await Array.fromAsync(db.keys()), ['shop:t'], 'no staging key is left');
       await space.run('memdb.drop');
     }
   },
@@ -169,7 +169,7 @@ forBoth(
     await stage.pause(20_000);
     t.regex(await tool.write(), /^0 .*; 1 job (re)?stored/s);
     t.like(await space.jobs('held'), [{ firstDueMs: oldMs }]);
-    t.deepEqual(await all(stage.db.keys()), ['shop:t']);
+    t.deepEqual(await Array.fromAsync(stage.db.keys()), ['shop:t']);
   },
 );
 
@@ -274,7 +274,7 @@ staged(
       t.is(code, 1);
       t.regex(text, problem);
     }
-    t.deepEqual(await all(stage.db.keys()), []);
+    t.deepEqual(await Array.fromAsync(stage.db.keys()), []);
     t.like(await run(index, job, job, ...[1, 2].map((id) => ({ space: 't', key: `user:${id}`, value: row(1) }))), {
       code: 0,
     });
@@ -302,7 +302,7 @@ staged('a cluster of format 9 refuses a space with jobs, and keeps no part of it
     t.is(result.code, 1);
     t.regex(result.text, refusal);
   }
-  t.deepEqual(await older.settle(all(older.db.keys())), []);
+  t.deepEqual(await older.settle(Array.fromAsync(older.db.keys())), []);
 });
 
 staged('a backup takes the end of jobs for no loss of keys', {}, async (t, stage) => {

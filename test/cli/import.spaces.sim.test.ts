@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { BackupStage } from '../backup/backup-stage.js';
 import { readTenants, writeTenants } from '../backup/tenants.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { intercepted } from '../harness/support/intercepted-client.js';
 import { application, fileWith, linesOf } from './sim-application.js';
 
@@ -21,7 +21,7 @@ async function shop(stage: BackupStage) {
   };
   /** How many keys of a space have each value. */
   const values = async (space: string) => {
-    const groups = Map.groupBy(await all(db.space(space).range()), ({ value }) => value);
+    const groups = Map.groupBy(await Array.fromAsync(db.space(space).range()), ({ value }) => value);
     return Object.fromEntries([...groups].map(([value, { length }]) => [value, length]));
   };
   return { db, memdb, run, values };
@@ -52,7 +52,7 @@ staged('an import removes keys of a space only if it is asked to', {}, async (t,
     t.like(JSON.parse(json), { keys: size, keysInSpaces: size, spaces: 1, removed: 2, refused: 0 });
     t.deepEqual(await values(name), { d: size });
   }
-  t.deepEqual((await all(db.keys())).sort(), ['t2100', 't3'], 'no staging key is left');
+  t.deepEqual((await Array.fromAsync(db.keys())).sort(), ['t2100', 't3'], 'no staging key is left');
 });
 
 staged('a key that a program writes during an import stays', { nodes: 3 }, async (t, stage) => {
@@ -172,7 +172,7 @@ staged('the expiry of a space may stand in any of its lines, and is removed only
     await run('import --mirror --yes --space b', file),
     /^0 0 keys stored; 1 had expired; 1 unchanged; 0 removed/,
   );
-  t.deepEqual((await all(db.keys())).sort(), ['b', 't2100', 't3']);
+  t.deepEqual((await Array.fromAsync(db.keys())).sort(), ['b', 't2100', 't3']);
 });
 
 staged('a sorted export keeps its spaces whole, and joined exports are read in turn', {}, async (t, stage) => {
@@ -193,7 +193,7 @@ staged('a sorted export keeps its spaces whole, and joined exports are read in t
   const joined = fileWith(first + (await memdb(['export'])).text);
   t.regex((await copy.memdb(['import', 'f'], joined)).text, /line 4: .*such as "a"/);
   t.like(await copy.memdb(['import', 'f', '--replace-spaces'], joined), { code: 0 });
-  t.deepEqual(await all(copy.db.space('t').keys()), ['b', 'c']);
+  t.deepEqual(await Array.fromAsync(copy.db.space('t').keys()), ['b', 'c']);
   t.like(await copy.memdb(['compare', 'f'], joined), {
     code: 0,
     text: '2 keys of the source compared: no difference\n',
@@ -231,7 +231,7 @@ staged(
     );
     t.deepEqual([await values('a'), await values('gone')], [{ v: 5 }, { v: 4 }]);
     t.is(await run('import --mirror --yes', file), '0 0 keys stored; 9 unchanged; 6 removed\n');
-    t.deepEqual([await values('a'), await all(db.spaces())], [{ v: 3 }, ['a', 'b', 'new']]);
+    t.deepEqual([await values('a'), await Array.fromAsync(db.spaces())], [{ v: 3 }, ['a', 'b', 'new']]);
   },
 );
 
@@ -259,7 +259,7 @@ staged('an empty space is exported, imported, compared and mirrored with its exp
   const table = fileWith(`space,spaceExpiresAt,key,value\nother,${line.spaceExpiresAt},,\nother,,a,1\n`);
   t.regex((await memdb(['compare', 'f'], table)).text, /space "trial": only in MemDB/);
   t.like(await memdb(['import', 'f', '--mirror', '--yes'], table), { code: 0 });
-  t.deepEqual([await all(db.spaces()), await db.space('other').expiresAt()], [['other'], LATER]);
+  t.deepEqual([await Array.fromAsync(db.spaces()), await db.space('other').expiresAt()], [['other'], LATER]);
   t.is(await db.atomic(0).get('job'), 'stays', 'a file of spaces is one of the main store');
 });
 
@@ -273,6 +273,6 @@ staged(
     const gone = { ...line, key: 'otp', value: '7', expiresAt: new Date(stage.ports.clock.wallMs() - 60_000) };
     t.is(await run('import', [gone]), '0 0 keys stored; 1 had expired\n');
     t.regex(await run('compare', [gone]), /^0 /);
-    t.deepEqual(await all(db.keys()), []);
+    t.deepEqual(await Array.fromAsync(db.keys()), []);
   },
 );

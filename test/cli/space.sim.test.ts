@@ -1,4 +1,4 @@
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { RawSpace } from '../harness/support/raw-space.js';
 import { application } from './sim-application.js';
 
@@ -11,7 +11,7 @@ staged('the commands for keys work in a space, and show it in the main store', {
   t.is(await run('set plan pro --space acme'), '0 stored\n');
   t.is(await run('cas seats 5 --absent --space acme'), '0 applied\n');
   t.is(await run('redis hset acme name Ada --space acme'), '0 1\n');
-  t.deepEqual([await db.space('acme').get('seats'), await all(db.keys())], ['5', ['acme']]);
+  t.deepEqual([await db.space('acme').get('seats'), await Array.fromAsync(db.keys())], ['5', ['acme']]);
   t.is(await run('get plan --space acme'), '0 pro');
   t.is(await run('contains plan --space other'), '3 false\n');
   t.regex(
@@ -36,9 +36,9 @@ staged('the commands for keys work in a space, and show it in the main store', {
     await run('delete --prefix se --space acme --yes'),
     /^0 deleted 1 key with the prefix "se" in the space "acme"/,
   );
-  t.deepEqual(await all(db.space('acme').keys()), ['acme']);
+  t.deepEqual(await Array.fromAsync(db.space('acme').keys()), ['acme']);
   t.regex(await run('delete --prefix ac --yes'), /^0 deleted 1 space with 1 key, with the prefix "ac"/);
-  t.deepEqual(await all(db.keys()), []);
+  t.deepEqual(await Array.fromAsync(db.keys()), []);
 });
 
 staged('a deletion by prefix counts the spaces, and the keys in them', {}, async (t, stage) => {
@@ -66,7 +66,7 @@ staged('a deletion by prefix counts the spaces, and the keys in them', {}, async
     code: 0,
     text: `Delete ${figures}? [y/N] deleted ${figures.replace('1,201', '1,202')}\n`,
   });
-  t.deepEqual(await all(db.keys()), ['u']);
+  t.deepEqual(await Array.fromAsync(db.keys()), ['u']);
 });
 
 staged('an empty prefix is refused with advice for the place that the command names', {}, async (t, stage) => {
@@ -108,7 +108,7 @@ staged('memdb space lists, sizes, expires and drops spaces', {}, async (t, stage
   t.like(await run('drop u --yes'), { code: 0, text: 'dropped\n' });
   for (const line of ['drop u --yes', 'size u', 'expire u --ttl 1s']) t.like(await run(line), { code: 3 });
   t.like(await run('drop t:plain --yes'), { code: 1 });
-  t.deepEqual((await all(db.keys())).sort(), ['t:a', 't:b', 't:plain']);
+  t.deepEqual((await Array.fromAsync(db.keys())).sort(), ['t:a', 't:b', 't:plain']);
 });
 
 staged('memdb space shows jobs, receipts and indexes, and queries an index', {}, async (t, stage) => {

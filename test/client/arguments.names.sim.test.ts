@@ -1,6 +1,6 @@
 import { createClient } from '@memdb/client';
 import test from 'ava';
-import { all, failureOf, withClient } from './support/client-stage.js';
+import { failureOf, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 const [CUT, OTHER_CUT] = ['shop 😀', 'shop 🦊'].map((name) => name.slice(0, 6));
@@ -22,8 +22,8 @@ for (const store of [0, 3, 16, SPACE]) {
         () => keys.hash('h').getMany(['a', CUT]),
         () => keys.setOf('s').add(['a', CUT]),
         () => keys.sortedSet('z').add(CUT, 1),
-        () => all(keys.keys({ prefix: CUT })),
-        () => all(keys.range({ start: CUT })),
+        () => Array.fromAsync(keys.keys({ prefix: CUT })),
+        () => Array.fromAsync(keys.range({ start: CUT })),
         () => keys.deleteRange({ start: 'a', end: CUT }),
         () => keys.watch({ prefix: CUT }),
       ];
@@ -33,7 +33,7 @@ for (const store of [0, 3, 16, SPACE]) {
           () => keys.transaction((tx) => tx.setOf('s').add(CUT)),
         );
       for (const call of calls) t.regex(await failureOf(Promise.try<unknown, []>(call)), REFUSED, `${call}`);
-      t.deepEqual(await all(keys.keys()), []);
+      t.deepEqual(await Array.fromAsync(keys.keys()), []);
     }));
 
   test(`${titleOf(store)} stores a value with half of a surrogate pair, and compares it as it reads it`, (t) =>

@@ -1,6 +1,6 @@
 import { connect } from '@memdb/client';
 import test from 'ava';
-import { all, commandIn, cutOff, failureOf, withClient } from './support/client-stage.js';
+import { commandIn, cutOff, failureOf, withClient } from './support/client-stage.js';
 
 /** An argument that only JavaScript lets through. */
 const slip = (argument: unknown): never => argument as never;
@@ -27,7 +27,7 @@ test('malformed arguments are refused in every kind of database, and change noth
       await refuses(/not "5000"/, () => client.lock('l', { leaseMs: slip('5000') }));
       await refuses(/not "1"/, () => db.sortedSet('z').range(0, slip('1')));
       await refuses(/not undefined/, () => db.hash('h').setMany(slip([['a'], ['b']])));
-      t.deepEqual(await all(db.keys({ prefix: 'n' })), []);
+      t.deepEqual(await Array.fromAsync(db.keys({ prefix: 'n' })), []);
       t.true((await db.compareAndSet('k', slip({ key: 'k', expected: 'old', next: 'new' }))).applied);
       t.true((await db.compareAndSet('k', { expected: 'new' })).applied);
     }
@@ -51,7 +51,7 @@ test("a client's default consistency fails no call, and the limits of a handle h
     {},
     async (db, cluster) => {
       t.true(await db.cas('k', undefined, 'v'));
-      t.deepEqual(await all(db.keys()), ['k']);
+      t.deepEqual(await Array.fromAsync(db.keys()), ['k']);
       cutOff(cluster, 'client');
       const limits = { timeoutMs: 50 };
       const beganAtMs = cluster.world.nowMs;

@@ -1,5 +1,5 @@
 import type { Space, Transaction } from '@memdb/client';
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 
 const pairs = Array.from({ length: 1100 }, (_, at): [string, string] => [`k${at}`, 'v']);
 
@@ -35,7 +35,7 @@ staged(
         space().set('later', '2'),
       ]);
       t.deepEqual(
-        [existed, seen, await all(space().entries())],
+        [existed, seen, await Array.fromAsync(space().entries())],
         [true, undefined, [{ key: 'later', value: '3' }]],
         `${call}`,
       );
@@ -66,7 +66,7 @@ staged('close waits for a drop, and for the calls behind it', {}, async (t, stag
   const calls = Promise.all([db.space('a').setMany(pairs), db.space('a').drop(), db.space('a').set('last', 'v')]);
   await db.close();
   await calls;
-  t.deepEqual(await all(stage.db.space('a').keys()), ['last']);
+  t.deepEqual(await Array.fromAsync(stage.db.space('a').keys()), ['last']);
 });
 
 staged('the handles of one space share turns and updates, and those of two share none', {}, async (t, stage) => {

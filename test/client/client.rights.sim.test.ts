@@ -1,7 +1,7 @@
 import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { keyOf, keysOfAllKinds } from '../harness/support/restricted-keys.js';
-import { all, clientOn, failureOf, withClient } from './support/client-stage.js';
+import { clientOn, failureOf, withClient } from './support/client-stage.js';
 
 const REFUSED = /^not-permitted not-applied/;
 
@@ -29,7 +29,7 @@ test('a restricted key has the rights of Redis commands in databases, transactio
         ),
         ['1', 'not-permitted', '1'],
       );
-      t.deepEqual((await all(bank.keys())).sort(), ['catalog:a', 'shop:a']);
+      t.deepEqual((await Array.fromAsync(bank.keys())).sort(), ['catalog:a', 'shop:a']);
       for (const number of [1, 17]) t.regex(await failureOf(shop.database(number).get('shop:a')), REFUSED);
 
       const held = await db.lock('shop:lock');

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { type Client, type Keyspace, queue, type Transaction } from '@memdb/client';
 import test from 'ava';
-import { all, failureOf, withClient } from './support/client-stage.js';
+import { failureOf, withClient } from './support/client-stage.js';
 
 const ROWS = readFileSync(new URL('../../../test/client/slips.txt', import.meta.url), 'utf8')
   .split('\n')
@@ -147,9 +147,9 @@ async function fill(db: Client): Promise<void> {
 async function contentOf(db: Client): Promise<unknown[]> {
   const content: unknown[] = [await db.counter('k').get()];
   for (const one of [db, db.database(1), db.atomic(), db.space('tenant')]) {
-    content.push(await all(one.range()), await one.getVersion('k'));
+    content.push(await Array.fromAsync(one.range()), await one.getVersion('k'));
     for (const name of COLLECTIONS)
-      content.push(await all<unknown>(one[name](name).scan()), await one[name](name).expiresAt());
+      content.push(await Array.fromAsync<unknown>(one[name](name).scan()), await one[name](name).expiresAt());
   }
   return content;
 }

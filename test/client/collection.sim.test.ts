@@ -1,7 +1,7 @@
 import type { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
-import { all, failureOf, pass, withClient } from './support/client-stage.js';
+import { failureOf, pass, withClient } from './support/client-stage.js';
 
 test('a hash of the client stores, counts and deletes fields, as text and as bytes', (t) =>
   withClient({}, async (db) => {
@@ -19,7 +19,7 @@ test('a hash of the client stores, counts and deletes fields, as text and as byt
     t.deepEqual([await user.setMany([]), await user.delete([]), await user.getMany([])], [0, 0, []]);
     const bytes = Uint8Array.of(0, 255, 13, 10);
     await db.hash(bytes).set(bytes, bytes);
-    t.deepEqual(await all(db.hash(bytes).asBytes().scan()), [[bytes, bytes]]);
+    t.deepEqual(await Array.fromAsync(db.hash(bytes).asBytes().scan()), [[bytes, bytes]]);
   }));
 
 test('a set of the client adds, pops and deletes members', (t) =>
@@ -74,15 +74,20 @@ test('scans of the client return every element of large collections once', (t) =
     await db.setOf('s').add(names);
     await db.sortedSet('z').addMany(names.map((name) => [name, Number(name)]));
     await db.list('l').pushLast(names);
-    const fields = (await all(db.hash('h').scan())).map(([field, value]) => value === `v${field}` && field);
-    const members = (await all(db.sortedSet('z').scan())).map(({ member, score }) => `${score}` === member && member);
-    t.deepEqual([fields.sort(), members.sort(), await all(db.list('l').scan())], [names, names, names]);
+    const fields = (await Array.fromAsync(db.hash('h').scan())).map(([field, value]) => value === `v${field}` && field);
+    const members = (await Array.fromAsync(db.sortedSet('z').scan())).map(
+      ({ member, score }) => `${score}` === member && member,
+    );
+    t.deepEqual([fields.sort(), members.sort(), await Array.fromAsync(db.list('l').scan())], [names, names, names]);
     const seen: string[] = [];
     for await (const member of db.setOf('s').scan()) {
       if (seen.push(member) === 1) await db.setOf('s').add(names.map((name) => `new ${name}`));
     }
     t.deepEqual(seen.filter((member) => !member.startsWith('new')).sort(), names);
-    t.deepEqual([await all(db.list('none').scan()), await all(db.hash('none').scan())], [[], []]);
+    t.deepEqual(
+      [await Array.fromAsync(db.list('none').scan()), await Array.fromAsync(db.hash('none').scan())],
+      [[], []],
+    );
   }));
 
 test('a collection of the client expires as a whole, and keeps its expiry through writes', (t) =>
@@ -109,7 +114,7 @@ test('a refused call on a collection has an error code, says what to do, and cha
     const cases: readonly (readonly [() => Promise<unknown>, RegExp])[] = [
       [() => db.list('text').pushLast('a'), /^wrong-type not-applied: The key holds another type/],
       [() => db.setOf('h').size(), /^wrong-type not-applied/],
-      [() => all(db.list('h').scan()), /^wrong-type not-applied/],
+      [() => Array.fromAsync(db.list('h').scan()), /^wrong-type not-applied/],
       [() => db.get('h'), /^wrong-type not-applied/],
       [() => hash.increment('a', 1n), /^no-number not-applied/],
       [() => set.increment('m', -Infinity), /^no-number not-applied/],

@@ -1,7 +1,7 @@
 import { resultsOf } from '@memdb/client/tools';
 import test from 'ava';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
-import { all, failureOf, pass, withClient } from './support/client-stage.js';
+import { failureOf, pass, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 for (const store of [0, 3, 16, SPACE]) {
@@ -51,13 +51,16 @@ for (const store of [0, 3, 16, SPACE]) {
         ],
       );
       t.deepEqual((await own.getManyBytes([bytes]))[0].value, bytes);
-      t.is(new Set(await all(own.keys({ prefix: 'k*' }))).size, 1200);
-      t.is((await all(own.keys())).length, store === 0 ? 1204 : 1203);
-      t.deepEqual([...(await all(own.keysBytes({ prefix: Uint8Array.of(0) })))[0]], [...bytes]);
+      t.is(new Set(await Array.fromAsync(own.keys({ prefix: 'k*' }))).size, 1200);
+      t.is((await Array.fromAsync(own.keys())).length, store === 0 ? 1204 : 1203);
+      t.deepEqual([...(await Array.fromAsync(own.keysBytes({ prefix: Uint8Array.of(0) })))[0]], [...bytes]);
 
       await Promise.all([own.list('l').pushLast(['a', 'b']), own.setOf('s').add('m'), own.sortedSet('z').add('m', 2)]);
       t.deepEqual([await own.list('l').popFirst(), await own.sortedSet('z').score('m')], ['a', 2]);
-      t.deepEqual([await all(own.setOf('s').scan()), await db.database(others[0]).setOf('s').size()], [['m'], 0]);
+      t.deepEqual(
+        [await Array.fromAsync(own.setOf('s').scan()), await db.database(others[0]).setOf('s').size()],
+        [['m'], 0],
+      );
       await own.delete('h');
       t.false(await own.contains('h'));
       t.regex(await failureOf(own.cas('l', undefined, 'x')), /^wrong-type not-applied/);

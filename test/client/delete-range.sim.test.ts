@@ -1,13 +1,14 @@
 import { type Database, keyOf, type MemDbError, prefixOf } from '@memdb/client';
 import { resultsOf } from '@memdb/client/tools';
 import { createApplication } from '../provisioning/staged-applications.js';
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 const namesOf = (prefix: string, length: number): string[] =>
   Array.from({ length }, (_, at) => `${prefix}${1000 + at}`);
 const pairsOf = (keys: string[], value = 'v'): [string, string][] => keys.map((key) => [key, value]);
-const keysOf = async (database: Pick<Database, 'keys'>): Promise<string[]> => (await all(database.keys())).sort();
+const keysOf = async (database: Pick<Database, 'keys'>): Promise<string[]> =>
+  (await Array.fromAsync(database.keys())).sort();
 
 for (const store of [0, 3, 16, SPACE]) {
   staged(
@@ -141,7 +142,7 @@ staged('deleteRange works on a node that has no room for an index', { memoryByte
   const { db } = stage;
   await db.setMany(pairsOf(['k:', 'k:z']));
   const stored = await fillUp(db, () => stage.pause(100));
-  await t.throwsAsync(all(db.range({ prefix: 'k:' })), { code: 'memory-full' });
+  await t.throwsAsync(Array.fromAsync(db.range({ prefix: 'k:' })), { code: 'memory-full' });
   t.is(await db.deleteRange({ prefix: 'k:', start: 'k:0', end: 'k:z' }), stored);
   t.deepEqual(await keysOf(db), ['k:', 'k:z']);
 });

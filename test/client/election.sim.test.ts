@@ -1,5 +1,5 @@
 import test from 'ava';
-import { all, clientOn, failureOf, pass, withClient } from './support/client-stage.js';
+import { clientOn, failureOf, pass, withClient } from './support/client-stage.js';
 
 test('the candidates of an election lead in turn, and an observer hears of each, and of none', (t) =>
   withClient({}, async (db, cluster) => {
@@ -7,7 +7,7 @@ test('the candidates of an election lead in turn, and an observer hears of each,
       ['one', 'other', 'observer'].map((name) => clientOn(cluster, name)),
     );
     const [first, second, third] = [one, other, db].map((client) => client.election('e', { leaseMs: 1000 }));
-    const heard = all(observer.election('e').observe());
+    const heard = Array.fromAsync(observer.election('e').observe());
     t.is(await third.leader(), undefined);
     await pass(cluster, 50);
     const term = await first.campaign('Ädä/"1"');

@@ -1,4 +1,4 @@
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 for (const store of [0, 3, 16, SPACE])
@@ -20,7 +20,7 @@ for (const store of [0, 3, 16, SPACE])
     const strict = database.entries({ prefix: 'kl' });
     await t.throwsAsync(strict.next(), { code: 'wrong-type', message: /"klist" holds a collection/ });
     t.like(await strict.next(), { done: true });
-    t.deepEqual(await all(db.entries({ prefix: 'o' })), store === 0 ? [{ key: 'other', value: 'x' }] : []);
+    t.deepEqual(await Array.fromAsync(db.entries({ prefix: 'o' })), store === 0 ? [{ key: 'other', value: 'x' }] : []);
   });
 
 for (const [what, added, removed] of [

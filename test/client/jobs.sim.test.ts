@@ -3,7 +3,7 @@ import { ONCE_MS } from '@memdb/protocol';
 import { z } from 'zod';
 import type { BackupStage } from '../backup/backup-stage.js';
 import { clientOn, proposerOf } from './support/client-stage.js';
-import { all, beforeUpgrade, staged } from './support/staged.js';
+import { beforeUpgrade, staged } from './support/staged.js';
 
 const Hook = z.object({ n: z.number() });
 const hooks = queue('hooks', Hook, { attempts: 3, backoffMs: 100 });
@@ -107,7 +107,7 @@ staged(
       logged,
       [1, 2, 3].map((attempt) => ['fetch failed', attempt]),
     );
-    const failed = await all(acme.jobs(hooks).list('failed'));
+    const failed = await Array.fromAsync(acme.jobs(hooks).list('failed'));
     t.like(failed, [
       { id, key: 'k', attempts: 3, data: { n: 1 } },
       { id: malformed, data: 'of a newer program' },
@@ -188,7 +188,7 @@ staged(
     await stage.pause(1000);
     await using _ = stage.db.work(hooks, handler);
     await stage.pause(20_000);
-    t.like(await all(acme.jobs(hooks).list('running')), [{ attempts: 1 }]);
+    t.like(await Array.fromAsync(acme.jobs(hooks).list('running')), [{ attempts: 1 }]);
     stage.world.pause('frozen');
     await drained(stage);
     stage.world.resume('frozen');
@@ -225,7 +225,7 @@ staged('a job that outlasts timeoutMs is aborted, and one that never ends frees 
   const options = { timeoutMs: 1000, leaseMs: 3000, concurrency: 1, ...quiet };
   await using _ = stage.db.work(once, (job) => (job.data.n === 1 ? new Promise(() => {}) : whenAborted(job)), options);
   await drained(stage, 'acme', once);
-  const failed = await all(stage.db.space('acme').jobs(once).list('failed'));
+  const failed = await Array.fromAsync(stage.db.space('acme').jobs(once).list('failed'));
   t.deepEqual(
     failed.map(({ error }) => /over 1000 ms/.test(`${error}`)),
     [true, true],
@@ -249,7 +249,7 @@ for (const [name, stop] of [
     const startMs = stage.world.nowMs;
     await stop(worker, db);
     t.is(Math.round((stage.world.nowMs - startMs) / 1000), 11);
-    const waiting = await all(stage.db.space('acme').jobs(hooks).list('waiting'));
+    const waiting = await Array.fromAsync(stage.db.space('acme').jobs(hooks).list('waiting'));
     t.deepEqual(
       [waiting.map(({ attempts }) => attempts), errors, await stage.db.space('acme').get('short')],
       [[0, 0, 0], [], 'done'],
@@ -286,7 +286,7 @@ staged('once commits in another space for only one attempt, and later ones get i
     ],
   );
   t.deepEqual([await db.space('payee').get('credit'), await db.space('acme').get('state')], ['5', 'paid']);
-  t.deepEqual(await all(db.space('payee').keys()), ['credit']);
+  t.deepEqual(await Array.fromAsync(db.space('payee').keys()), ['credit']);
   t.like(await db.space('payee').size(), { keys: 1, jobs: 0, receipts: 1 });
 });
 
@@ -325,7 +325,7 @@ staged('once fails its job at once when the receipt may be gone', {}, async (t, 
   stage.world.jumpWallClock('n1', ONCE_MS + 1000);
   await using _ = stage.db.work(hooks, (job) => job.once(stage.db.space('payee'), (tx) => tx.add('credit', 1)), quiet);
   await drained(stage);
-  const [{ attempts, error }] = await all(stage.db.space('acme').jobs(hooks).list('failed'));
+  const [{ attempts, error }] = await Array.fromAsync(stage.db.space('acme').jobs(hooks).list('failed'));
   t.deepEqual(
     [attempts, /seven days/.test(`${error}`), await stage.db.space('payee').get('credit')],
     [1, true, undefined],
@@ -424,7 +424,7 @@ staged(
     await t.throwsAsync(commit(2, 13), { code: 'bad-request' });
     await Promise.all([40, 3].map((ms) => acme.enqueue(slow, ms, { key: 'k' })));
     t.deepEqual(
-      (await all(acme.jobs(slow).list('waiting'))).map(({ data }) => data),
+      (await Array.fromAsync(acme.jobs(slow).list('waiting'))).map(({ data }) => data),
       [50, 1, 40, 3],
     );
   },

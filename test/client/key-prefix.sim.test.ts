@@ -1,6 +1,6 @@
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { createApplication } from '../provisioning/staged-applications.js';
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 
 staged(
   'keyPrefix is before every name and in no result, and bars atomic databases',
@@ -19,11 +19,14 @@ staged(
     await shop.database(3).set('h', '7');
     for (const open of [() => shop.atomic(), () => shop.database(16)])
       t.throws(open, { code: 'bad-request', message: /does not reach into atomic databases/ });
-    t.deepEqual((await all(shop.keys())).sort(), [...'abcdefg']);
-    t.deepEqual((await all(db.database(0).keys())).sort(), ['a', ...[...'abcdefg'].map((name) => `shop:${name}`)]);
-    t.deepEqual([await all(shop.counters()), await all(db.counters())], [['n'], ['shop:n']]);
+    t.deepEqual((await Array.fromAsync(shop.keys())).sort(), [...'abcdefg']);
+    t.deepEqual((await Array.fromAsync(db.database(0).keys())).sort(), [
+      'a',
+      ...[...'abcdefg'].map((name) => `shop:${name}`),
+    ]);
+    t.deepEqual([await Array.fromAsync(shop.counters()), await Array.fromAsync(db.counters())], [['n'], ['shop:n']]);
     t.deepEqual([await db.database(3).get('shop:h'), (await shop.quorumGet('a')).value], ['7', '1']);
-    t.deepEqual(await all(shop.database(3).entries()), [{ key: 'h', value: '7' }]);
+    t.deepEqual(await Array.fromAsync(shop.database(3).entries()), [{ key: 'h', value: '7' }]);
     const watch = shop.watch({ prefix: 'a' });
     await watch.next();
     t.like((await watch.next()).value, { key: 'a', value: '1' });
@@ -34,7 +37,7 @@ staged(
 staged('atomic(n) is a database of the access key', {}, async (t, stage) => {
   const own = stage.withGrants({ atomicFrom: 40, atomicCount: 2 });
   await Promise.all([own.atomic(1).set('a', '1'), own.atomic(1).hash('h').set('f', 'v')]);
-  t.deepEqual((await all(stage.db.database(41).keys())).sort(), ['a', 'h']);
+  t.deepEqual((await Array.fromAsync(stage.db.database(41).keys())).sort(), ['a', 'h']);
   await t.throwsAsync(own.atomic(2).get('a'), { message: /0 to 1, and not 2/ });
 });
 

@@ -3,7 +3,7 @@ import { breakLock, sendCommands } from '@memdb/client/tools';
 import test from 'ava';
 import { metricSum } from '../harness/simulator/world/sim-anti-entropy.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
-import { all, clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
+import { clientOn, cutOff, failureOf, pass, proposerOf, withClient } from './support/client-stage.js';
 
 const LEASE = { leaseMs: 1000 };
 
@@ -260,7 +260,7 @@ test('no eviction ends a lock', (t) =>
     for (let at = 0; at < 200; at++) await db.set(`k${at}`, 'v');
     await pass(cluster, 1000);
     const evictions = cluster.ports('n1').telemetry.metric('evictions_total');
-    t.is((await all(db.keys())).length, 201 - (evictions ?? 0), 'the lock is not even chosen');
+    t.is((await Array.fromAsync(db.keys())).length, 201 - (evictions ?? 0), 'the lock is not even chosen');
     t.true(await held.renew());
   }));
 

@@ -1,6 +1,6 @@
 import type { MemDbError } from '@memdb/client';
 import test from 'ava';
-import { all, withClient } from './support/client-stage.js';
+import { withClient } from './support/client-stage.js';
 
 const KEYS = Array.from({ length: 100 }, (_, at) => `key:${at}`);
 
@@ -10,7 +10,7 @@ test('deleteMany and deleteRange send their keys in one frame', (t) =>
     await db.setMany(KEYS.map((key) => [key, 'v']));
     await db.deleteMany(KEYS.slice(0, 40));
     t.is(await db.deleteRange({ prefix: 'key:' }), 60);
-    t.deepEqual(await all(db.keys()), []);
+    t.deepEqual(await Array.fromAsync(db.keys()), []);
     t.is(cluster.ports('n1').telemetry.metric('operations_total', labels), 2);
   }));
 
@@ -25,6 +25,6 @@ test('deleteMany deletes keys of any type, and a lock or a bad key fails alone',
         error.results?.map((result) => result.error?.code),
         [undefined, 'wrong-type', undefined, 'key-empty', undefined, undefined],
       );
-      t.deepEqual([await all(db.keys()), await lock.renew()], [['lock'], true]);
+      t.deepEqual([await Array.fromAsync(db.keys()), await lock.renew()], [['lock'], true]);
     }
   }));

@@ -2,7 +2,7 @@ import { keyOf, type Space, table } from '@memdb/client';
 import { PIN_MS } from '@memdb/protocol';
 import type { BackupStage } from '../backup/backup-stage.js';
 import { asOtherTask } from './support/client-stage.js';
-import { all, beforeUpgrade, pinningNode, pinsIn, staged } from './support/staged.js';
+import { beforeUpgrade, pinningNode, pinsIn, staged } from './support/staged.js';
 
 const nameOf = (at: number): string => `k${String(at).padStart(5, '0')}`;
 const NAMES = Array.from({ length: 2500 }, (_, at) => nameOf(at));
@@ -51,15 +51,15 @@ staged(
     await stage.pause(50);
     const torn: number[] = [];
     for (let round = 0; round < 4; round++) {
-      t.is(sumOf(await all(bank.range({ reverse: round % 2 === 0 }))), 25_000);
-      t.is(sumOf(await all(bank.entries())), 25_000);
+      t.is(sumOf(await Array.fromAsync(bank.range({ reverse: round % 2 === 0 }))), 25_000);
+      t.is(sumOf(await Array.fromAsync(bank.entries())), 25_000);
       t.is(sumOf(await bank.getMany(NAMES)), 25_000);
-      t.is((await all(bank.keys())).length, 2501);
+      t.is((await Array.fromAsync(bank.keys())).length, 2501);
       t.is(
-        (await all(bank.json<number>().range())).reduce((sum, { value }) => sum + value, 0),
+        (await Array.fromAsync(bank.json<number>().range())).reduce((sum, { value }) => sum + value, 0),
         25_000,
       );
-      torn.push(sumOf(await all(bank.range({ snapshot: false }))));
+      torn.push(sumOf(await Array.fromAsync(bank.range({ snapshot: false }))));
     }
     t.true(
       torn.some((sum) => sum !== 25_000),
@@ -88,7 +88,7 @@ staged(
     t.is(pinsIn(stage), 0);
     await bank.drop();
     await stage.pause(PIN_MS.most + 5000);
-    t.is((await all(slow)).length, 2497);
+    t.is((await Array.fromAsync(slow)).length, 2497);
   },
 );
 
@@ -103,7 +103,7 @@ staged(
     await large.set(NAMES[79], 'new');
     await stage.pause(2 * PIN_MS.idle);
     t.is(pinsIn(stage), 2);
-    t.is((await all(patient)).at(-1)?.value?.[0], 'a');
+    t.is((await Array.fromAsync(patient)).at(-1)?.value?.[0], 'a');
     await stage.pause(PIN_MS.most);
     t.is(pinsIn(stage), 0);
     const keys: string[] = [];
@@ -129,8 +129,8 @@ staged(
     await stage.pause(5000);
     await large.setMany([NAMES[0], NAMES[79]].map((name) => [name, 'new']));
     stage.cluster.crash(pinningNode(stage));
-    t.is((await all(rewriting)).length, 78);
-    await t.throwsAsync(all(overtaken), { code: 'snapshot-lost' });
+    t.is((await Array.fromAsync(rewriting)).length, 78);
+    await t.throwsAsync(Array.fromAsync(overtaken), { code: 'snapshot-lost' });
   },
 );
 
@@ -164,7 +164,7 @@ staged('no writer starves a transaction that only reads', { nodes: 3 }, async (t
     runs++;
     const first = Number(await tx.get(NAMES[0]));
     await stage.pause(100);
-    return [first + Number(await tx.get(NAMES[2499])), sumOf(await all(tx.range()))];
+    return [first + Number(await tx.get(NAMES[2499])), sumOf(await Array.fromAsync(tx.range()))];
   });
   t.deepEqual([sums, runs], [[20, 25_000], 2]);
   t.true((await stop()) > 20);
@@ -196,25 +196,25 @@ staged(
   options,
   async (t, stage) => {
     const bank = await accounts(stage);
-    t.is(sumOf(await all(bank.range())), 25_000);
+    t.is(sumOf(await Array.fromAsync(bank.range())), 25_000);
     t.is(sumOf(await bank.getMany(NAMES)), 25_000);
     for (const call of [
-      all(bank.range({ snapshot: true })),
-      all(bank.changes()),
-      bank.transaction((tx) => all(tx.range())),
+      Array.fromAsync(bank.range({ snapshot: true })),
+      Array.fromAsync(bank.changes()),
+      bank.transaction((tx) => Array.fromAsync(tx.range())),
     ])
       await t.throwsAsync(call, { code: 'not-supported', message: /format 10/ });
     const begun = bank.range();
     await begun.next();
     await upgrade(stage);
-    t.is((await all(begun)).length, 2499);
-    t.is(sumOf(await bank.transaction((tx) => all(tx.range()))), 25_000);
+    t.is((await Array.fromAsync(begun)).length, 2499);
+    t.is(sumOf(await bank.transaction((tx) => Array.fromAsync(tx.range()))), 25_000);
   },
 );
 
 staged('only a space promises one moment', {}, async (t, { db }) => {
   for (const store of [db, db.database(16)]) {
-    t.deepEqual(await all(store.range({ snapshot: false })), []);
+    t.deepEqual(await Array.fromAsync(store.range({ snapshot: false })), []);
     for (const list of [
       () => store.range({ snapshot: true }),
       () => store.keys({ snapshot: true }),
@@ -223,7 +223,7 @@ staged('only a space promises one moment', {}, async (t, { db }) => {
       t.throws(list, { code: 'bad-request', message: /only the keys of a space/ });
   }
   await t.throwsAsync(
-    db.database(16).transaction((tx) => all(tx.range())),
+    db.database(16).transaction((tx) => Array.fromAsync(tx.range())),
     { code: 'not-supported', message: /Use a space/ },
   );
 });

@@ -1,6 +1,6 @@
 import { queue, type Space, table } from '@memdb/client';
 import test from 'ava';
-import { all, clientOn, failureOf, pass, withClient } from './support/client-stage.js';
+import { clientOn, failureOf, pass, withClient } from './support/client-stage.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 for (const store of [16, SPACE]) {
@@ -13,8 +13,8 @@ for (const store of [16, SPACE]) {
         () => keys.set('a', '1'),
         () => keys.json().update('a', () => 1),
         () => keys.setOf('s').size(),
-        () => all(keys.range()),
-        () => all(keys.entries()),
+        () => Array.fromAsync(keys.range()),
+        () => Array.fromAsync(keys.entries()),
         () => keys.watch().next(),
         () => keys.deleteRange({ prefix: 'a' }),
         () => keys.transaction((tx) => tx.get('a')),
@@ -28,7 +28,7 @@ for (const store of [16, SPACE]) {
         });
         t.regex(await failureOf(transaction), /^bad-request not-applied: .*its own space.*tx\.range/, `${call}`);
       }
-      t.deepEqual(await all(keys.keys()), []);
+      t.deepEqual(await Array.fromAsync(keys.keys()), []);
     }));
 
   test(`a transaction in ${titleOf(store)} may read another space, but not write it`, (t) =>
@@ -51,7 +51,7 @@ for (const store of [16, SPACE]) {
       const found = await keys.transaction(async () => [
         await other.get('a'),
         (await other.getMany(['a']))[0].value,
-        (await all(other.range()))[0].value,
+        (await Array.fromAsync(other.range()))[0].value,
         await other.transaction((tx) => tx.get('a')),
         `${await db.counter('c').add(1n)}`,
       ]);
@@ -72,7 +72,7 @@ test('other tasks, other clients and what outlives the function may use the spac
     await space.set('task', '1');
     await transaction;
     await Promise.all([later, space.transaction(() => pass(cluster, 1000))]);
-    t.deepEqual(await all(space.keys()), ['later', 'neighbour', 'task']);
+    t.deepEqual(await Array.fromAsync(space.keys()), ['later', 'neighbour', 'task']);
     await neighbour.close();
   }));
 
@@ -88,10 +88,10 @@ test("a transaction's function uses the tables, jobs and changes of its space on
       (space) => space.table(users).get(1),
       (space) => space.table(users).by('mail', 'a').count(),
       (space) => space.table(users).by('mail', 'a').first(),
-      (space) => all(space.table(users).range()),
+      (space) => Array.fromAsync(space.table(users).range()),
       (space) => space.jobs(mails).count(),
-      (space) => all(space.jobs(mails).list('waiting')),
-      (space) => all(space.changes()),
+      (space) => Array.fromAsync(space.jobs(mails).list('waiting')),
+      (space) => Array.fromAsync(space.changes()),
       async (space) => {
         await using changes = space.changes({ live: true });
         return await changes.next();

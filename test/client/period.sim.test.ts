@@ -1,6 +1,6 @@
 import { keyOf, partsOf, prefixOf } from '@memdb/client';
 import test from 'ava';
-import { all, pass, withClient } from './support/client-stage.js';
+import { pass, withClient } from './support/client-stage.js';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -34,7 +34,7 @@ test('a claim expires by itself, and goes with the range of its name', (t) =>
     for (const name of cluster.names) Object.assign(cluster.node(name).store?.changedLocks ?? {}, { add: () => {} });
     for (const name of ['brief', keyOf('user', 7, 'digest', 1), keyOf('user', 7, 'period')])
       await db.claimPeriod(name, name === 'brief' ? 1000 : DAY_MS);
-    const rows = await all(db.range({ prefix: prefixOf('user', 7) }));
+    const rows = await Array.fromAsync(db.range({ prefix: prefixOf('user', 7) }));
     t.deepEqual(
       rows.map(({ key }) => partsOf(key)),
       [
@@ -44,9 +44,9 @@ test('a claim expires by itself, and goes with the range of its name', (t) =>
     );
     t.deepEqual(partsOf(keyOf('user', 'period')), ['user', 'period']);
     await db.deleteRange({ prefix: prefixOf('user', 7) });
-    t.deepEqual(await all(db.keys()), ['brief:period']);
+    t.deepEqual(await Array.fromAsync(db.keys()), ['brief:period']);
     await pass(cluster, 2100);
-    t.deepEqual(await all(db.keys()), []);
+    t.deepEqual(await Array.fromAsync(db.keys()), []);
     const election = await db.election('vote:period').campaign('17');
     t.is((await db.getVersion('vote:period')).expiresAt, undefined);
     await t.throwsAsync(db.delete('vote:period'), { code: 'wrong-type' });

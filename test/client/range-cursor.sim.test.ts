@@ -2,13 +2,13 @@ import type { Client, RangeOptions } from '@memdb/client';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 import { SEED } from '../harness/support/seed.js';
 import { failureOf } from './support/client-stage.js';
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 import { SPACE, storeOf, titleOf } from './support/stores.js';
 
 type Ranged = Pick<Client, 'range'>;
 
 const keysOf = async (db: Ranged, options?: RangeOptions): Promise<string[]> =>
-  (await all(db.range(options))).map(({ key }) => key);
+  (await Array.fromAsync(db.range(options))).map(({ key }) => key);
 const byBytes = (one: string, other: string): number => Buffer.compare(Buffer.from(one), Buffer.from(other));
 
 /** JavaScript sorts the last two the other way round. */
@@ -61,7 +61,7 @@ for (const [store, nodes] of [
       let cursor: string | undefined;
       do {
         const range = database.range({ ...options, limit, cursor });
-        const rows = await all(range);
+        const rows = await Array.fromAsync(range);
         ({ cursor } = range);
         t.true(rows.length === limit || (rows.length < limit && cursor === undefined));
         found.push(...rows.map(({ key, value, isFolder }) => (isFolder ? `${key} folder` : `${key}=${value}`)));
@@ -109,7 +109,7 @@ staged('a page of an atomic database leaves out no key whose deletion is undecid
 staged('a bad option or cursor of a range is refused before any request', {}, async (t, { db }) => {
   await db.setMany(['a:1', 'a:2'].map((key) => [key, 'v']));
   const first = db.range({ prefix: 'a:', limit: 1 });
-  await all(first);
+  await Array.fromAsync(first);
   const cursor = first.cursor as string;
   const mistakes: [unknown, RegExp][] = [
     [{ start: 'b', end: 'a', reverse: true }, /start is above end/],

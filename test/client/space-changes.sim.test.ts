@@ -1,5 +1,5 @@
 import { type ChangesBatch, jsonOfChanges, queue, type Space } from '@memdb/client';
-import { all, beforeUpgrade, pinsIn, staged } from './support/staged.js';
+import { beforeUpgrade, pinsIn, staged } from './support/staged.js';
 
 const shown = ({ cleared, puts, isWhole }: ChangesBatch): string =>
   [
@@ -13,7 +13,7 @@ function follower(space: Space, prefix = '') {
   const copy = new Map<string, string | undefined>();
   let since: string | undefined;
   const follow = async (): Promise<ChangesBatch[]> => {
-    const batches = await all(space.changes({ since, prefix }));
+    const batches = await Array.fromAsync(space.changes({ since, prefix }));
     for (const { cleared, puts, token } of batches) {
       for (const key of copy.keys()) if (cleared.some((range) => range.has(key))) copy.delete(key);
       for (const { key, value } of puts) copy.set(key, value);
@@ -115,10 +115,10 @@ staged('a batch has binary keys, collections and expiries, also as JSON', {}, as
   await acme.set(Uint8Array.of(0xfe), Uint8Array.of(0xff), { expiresAt: new Date(4e12) });
   await acme.hash('h').set('f', 'v');
   await acme.set('\u{1f600}', 'v');
-  const [{ token }] = await all(acme.changes({ values: false }));
+  const [{ token }] = await Array.fromAsync(acme.changes({ values: false }));
   await acme.delete('\u{1f600}');
   await acme.hash('h').set('f', 'w');
-  const [batch] = await all(acme.changes({ since: ` ${token}\n` }));
+  const [batch] = await Array.fromAsync(acme.changes({ since: ` ${token}\n` }));
   t.deepEqual(
     ['h', '\uffff', '\u{1f600}', Uint8Array.of(0xfe)].map((key) => batch.cleared[0].has(key)),
     [false, true, true, false],
@@ -127,13 +127,13 @@ staged('a batch has binary keys, collections and expiries, also as JSON', {}, as
     cleared: [{ after: 'h', beforeBase64: '/g==' }],
     puts: [{ key: 'h', collection: 'hash', value: undefined, version: batch.puts[0].version }],
   });
-  t.like(jsonOfChanges((await all(acme.changes()))[0]), {
+  t.like(jsonOfChanges((await Array.fromAsync(acme.changes()))[0]), {
     puts: [{ key: 'h' }, { keyBase64: '/g==', valueBase64: '/w==', expiresAt: new Date(4e12).toISOString() }],
   });
   t.throws(() => acme.changes({ since: 'now' }), { code: 'bad-request' });
   t.throws(() => acme.changes({ from: token } as object), { code: 'bad-request', message: /since/ });
   // The token of another prefix gets everything anew.
-  t.deepEqual((await all(acme.changes({ since: token, prefix: 'h' }))).map(shown), ['(,) h=undefined .']);
+  t.deepEqual((await Array.fromAsync(acme.changes({ since: token, prefix: 'h' }))).map(shown), ['(,) h=undefined .']);
 });
 
 const { options, upgrade } = beforeUpgrade();

@@ -1,6 +1,6 @@
 import type { KeyWatch, WatchEvent } from '@memdb/client';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
-import { all, beforeUpgrade, staged } from './support/staged.js';
+import { beforeUpgrade, staged } from './support/staged.js';
 
 async function take(watch: KeyWatch, count: number): Promise<string[]> {
   const events: (WatchEvent | undefined)[] = [];
@@ -80,7 +80,10 @@ staged('a copy that a watch keeps ends up equal, while nodes die and return', { 
   }
   await acme.set('last', 'v');
   await following;
-  t.deepEqual([[...copy].sort(), gaps], [(await all(acme.entries())).map(({ key, value }) => [key, value]), 1]);
+  t.deepEqual(
+    [[...copy].sort(), gaps],
+    [(await Array.fromAsync(acme.entries())).map(({ key, value }) => [key, value]), 1],
+  );
 });
 
 staged('a put tells when its key ends with the space, and comes again when that changes', {}, async (t, { db }) => {

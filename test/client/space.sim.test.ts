@@ -2,18 +2,21 @@ import { keyOf, partsOf, prefixOf } from '@memdb/client';
 import test from 'ava';
 import { createApplication } from '../provisioning/staged-applications.js';
 import { failureOf, pass, withClient } from './support/client-stage.js';
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 
 const EMPTY = { keys: 0, bytes: 0 };
 
 staged('a space has its own keys, a size, and ends with one drop', {}, async (t, { db }) => {
   const [acme, other] = [db.space('acme'), db.space('acme2')];
-  t.deepEqual([acme.name, await acme.size(), await acme.drop(), await all(db.keys())], ['acme', EMPTY, false, []]);
+  t.deepEqual(
+    [acme.name, await acme.size(), await acme.drop(), await Array.fromAsync(db.keys())],
+    ['acme', EMPTY, false, []],
+  );
   await Promise.all([acme.set('plan', 'team'), other.set('plan', 'free'), db.set('plan', 'none')]);
   await acme.hash('users').set('ada', 'x'.repeat(1000));
   const { keys, bytes } = await db.space(Buffer.from('acme')).size();
   t.true(keys === 2 && bytes > 1000 && bytes < 1200, `${keys} keys with ${bytes} bytes`);
-  t.deepEqual(await all(acme.keys()), ['plan', 'users']);
+  t.deepEqual(await Array.fromAsync(acme.keys()), ['plan', 'users']);
   t.deepEqual([await acme.drop(), await acme.size(), await acme.hash('users').size()], [true, EMPTY, 0]);
   t.deepEqual([await other.get('plan'), await db.get('plan')], ['free', 'none']);
 });
@@ -28,7 +31,7 @@ staged('a space expires as a whole, and keeps that time through writes', {}, asy
   t.deepEqual(await Promise.all([trial.expiresAt(), trial.persist(), trial.expiresAt()]), [expiresAt, true, undefined]);
   await trial.expire({ ttlMs: 1000 });
   await stage.pause(3000);
-  t.deepEqual([await trial.size(), await all(stage.db.spaces())], [EMPTY, []]);
+  t.deepEqual([await trial.size(), await Array.fromAsync(stage.db.spaces())], [EMPTY, []]);
   await trial.set('a', 'again');
   t.is(await trial.expiresAt(), undefined);
   t.regex(await failureOf(trial.expire({})), /^bad-request.*takes \{ ttlMs \}/);
@@ -58,17 +61,21 @@ staged('spaces are listed by the parts of their names, and deleteRange drops the
   const prefix = prefixOf('tenant');
   const page = db.spaces({ prefix, limit: 2 });
   t.deepEqual(
-    (await all(page)).map((name) => partsOf(name)[1]),
+    (await Array.fromAsync(page)).map((name) => partsOf(name)[1]),
     [9, 10],
   );
-  t.deepEqual(await all(db.spaces({ prefix, cursor: page.cursor })), [keyOf('tenant', 100)]);
-  t.deepEqual(await all(db.spacesBytes({ reverse: true, limit: 1 })), [Uint8Array.from(Buffer.from('user'))]);
-  t.deepEqual(await all(db.range({ prefix: 'u' })), [{ key: 'user', value: undefined, collection: 'space' }]);
+  t.deepEqual(await Array.fromAsync(db.spaces({ prefix, cursor: page.cursor })), [keyOf('tenant', 100)]);
+  t.deepEqual(await Array.fromAsync(db.spacesBytes({ reverse: true, limit: 1 })), [
+    Uint8Array.from(Buffer.from('user')),
+  ]);
+  t.deepEqual(await Array.fromAsync(db.range({ prefix: 'u' })), [
+    { key: 'user', value: undefined, collection: 'space' },
+  ]);
   t.throws(() => db.spaces({ delimiter: ':' } as never), { code: 'bad-request' });
   const lock = await db.lock(keyOf('tenant', 'lock'));
   t.is(await db.deleteRange({ prefix }), 5);
   await lock.release();
-  t.deepEqual(await all(db.spaces()), ['user']);
+  t.deepEqual(await Array.fromAsync(db.spaces()), ['user']);
 });
 
 staged('the name of a space lies under the keyPrefix, and its keys do not', {}, async (t, stage) => {
@@ -81,8 +88,11 @@ staged('the name of a space lies under the keyPrefix, and its keys do not', {}, 
   await shop.space('acme').transaction((tx) => [tx.set('plan', 'team'), tx.add('seats', 1)]);
   await shop.space('acme').list('jobs').pushLast('x');
   await blog.space('acme').set('plan', 'free');
-  t.deepEqual([await all(shop.spaces()), await all(stage.db.spaces())], [['acme'], ['blog:acme', 'shop:acme']]);
-  t.deepEqual(await all(stage.db.space('shop:acme').keys()), ['jobs', 'plan', 'seats']);
+  t.deepEqual(
+    [await Array.fromAsync(shop.spaces()), await Array.fromAsync(stage.db.spaces())],
+    [['acme'], ['blog:acme', 'shop:acme']],
+  );
+  t.deepEqual(await Array.fromAsync(stage.db.space('shop:acme').keys()), ['jobs', 'plan', 'seats']);
   t.like([(await watch.next()).value, (await watch.next()).value], [{ kind: 'synced' }, { key: 'jobs' }]);
   t.is(await shop.deleteRange({ prefix: 'a' }), 1);
   t.deepEqual([await shop.space('acme').size(), await blog.space('acme').get('plan')], [EMPTY, 'free']);

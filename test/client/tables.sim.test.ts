@@ -1,7 +1,7 @@
 import { keyOf, type MemDbError, table } from '@memdb/client';
 import { z } from 'zod';
 import type { BackupStage } from '../backup/backup-stage.js';
-import { all, beforeUpgrade, staged } from './support/staged.js';
+import { beforeUpgrade, staged } from './support/staged.js';
 
 const Ticket = z.object({
   status: z.enum(['open', 'closed']),
@@ -15,7 +15,7 @@ const tickets = table('ticket', Ticket, {
   email: { unique: ['email'] },
 });
 const dayOf = (day: number): string => new Date(Date.UTC(2030, 0, day)).toISOString();
-const idsOf = async (rows: AsyncIterable<{ id: unknown }>) => (await all(rows)).map(({ id }) => id);
+const idsOf = async (rows: AsyncIterable<{ id: unknown }>) => (await Array.fromAsync(rows)).map(({ id }) => id);
 
 /** Rows that a program without tables has written. */
 async function oldRows({ db }: BackupStage, count: number, space = 'acme'): Promise<void> {
@@ -149,7 +149,7 @@ staged(
       let runs = 0;
       await acme.transaction(async (tx) => {
         runs++;
-        await all(tx.table(tickets).by('byStatus', 'open').range());
+        await Array.fromAsync(tx.table(tickets).by('byStatus', 'open').range());
         hasRead.resolve();
         await written;
         await tx.table(tickets).update(9, () => ({ status: 'closed' }));
@@ -195,7 +195,7 @@ staged(
     await oldRows(stage, 6000);
     const open = stage.db.space('acme').table(tickets).by('byStatus', 'open');
     const reader = (await stage.restricted({ read: ['acme'] })).space('acme').table(tickets).by('byStatus', 'open');
-    await t.throwsAsync(reader.first(), { code: 'not-permitted', message: /prepare/ });
+    await t.throwsAsync(reader.first(), { code: 'not-permitted', message: /prepare.* may write\. [A-Z]/ });
     const startMs = stage.world.nowMs;
     await stage.db.space('acme').size();
     const timeoutMs = Math.ceil(4 * (stage.world.nowMs - startMs));
@@ -242,7 +242,7 @@ staged(
       expiresAt: new Date(4e12),
     });
     t.deepEqual([await users.by('byPlan', 'free').count(), await older.by('old', 'a').count()], [2, 2]);
-    await t.throwsAsync(all(users.by('email').range()), { code: 'wrong-type' });
+    await t.throwsAsync(Array.fromAsync(users.by('email').range()), { code: 'wrong-type' });
   },
 );
 

@@ -1,7 +1,6 @@
 import type { Keyspace, MemDbError, PendingSum, Transaction } from '@memdb/client';
 import test from 'ava';
 import {
-  all,
   asOtherTask,
   clientOn,
   commandIn,
@@ -44,7 +43,7 @@ const READS: readonly ((handles: Handles) => Promise<unknown>)[] = [
   contentsOf,
   (on) => Promise.all([on.hash('h').get('a'), on.hash('h').getMany(['b', 'x']), on.hash('h').size()]),
   (on) => Promise.all([on.setOf('s').contains('a'), on.sortedSet('z').rank('b'), on.list('l').asBytes().get(0)]),
-  async (on) => [await all(on.hash('h').scan()), await all(on.list('l').scan())],
+  async (on) => [await Array.fromAsync(on.hash('h').scan()), await Array.fromAsync(on.list('l').scan())],
   ...['s', 'none'].flatMap((key) => [(on: Handles) => on.setOf(key).pop(), (on: Handles) => on.setOf(key).popMany(2)]),
   ...['z', 'none'].flatMap((key) => [
     (on: Handles) => on.sortedSet(key).popMin(),

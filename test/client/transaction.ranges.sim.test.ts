@@ -2,7 +2,7 @@ import { keyOf, prefixOf, type Space, type Transaction } from '@memdb/client';
 import { z } from 'zod';
 import type { BackupStage } from '../backup/backup-stage.js';
 import { clientOn } from './support/client-stage.js';
-import { all, staged } from './support/staged.js';
+import { staged } from './support/staged.js';
 
 /** How often a transaction runs that reads, meets `disturb` in its first run, and writes. */
 async function runsOf(
@@ -28,10 +28,10 @@ async function runsOf(
 }
 
 staged('a range conflicts with exactly the changes in the part that it has read', {}, async (t, stage) => {
-  const whole = (tx: Transaction) => all(tx.range({ prefix: 'b' }));
-  const firstTwo = (tx: Transaction) => all(tx.range({ prefix: 'b', limit: 2 }));
-  const lastOne = (tx: Transaction) => all(tx.range({ prefix: 'b', limit: 1, reverse: true }));
-  const none = (tx: Transaction) => all(tx.range({ start: 'x', end: 'y' }));
+  const whole = (tx: Transaction) => Array.fromAsync(tx.range({ prefix: 'b' }));
+  const firstTwo = (tx: Transaction) => Array.fromAsync(tx.range({ prefix: 'b', limit: 2 }));
+  const lastOne = (tx: Transaction) => Array.fromAsync(tx.range({ prefix: 'b', limit: 1, reverse: true }));
+  const none = (tx: Transaction) => Array.fromAsync(tx.range({ start: 'x', end: 'y' }));
   for (const [read, disturb, runs] of [
     [whole, (acme) => acme.set('b2', 'phantom'), 2],
     [whole, (acme) => acme.set('b3', '1'), 2],
@@ -88,7 +88,7 @@ staged(
         rows.length,
         rows[0],
         ...rows.slice(-2),
-        (await all(tx.range({ start: 'k9', values: false }))).map(({ key }) => key),
+        (await Array.fromAsync(tx.range({ start: 'k9', values: false }))).map(({ key }) => key),
       ];
     });
     t.deepEqual(seen, [
@@ -112,7 +112,7 @@ staged(
       ['p3', '{"cents":3}'],
     ]);
     await acme.list('p2').pushLast('v');
-    t.deepEqual(await acme.transaction((tx) => all(tx.json(Price).range({ limit: 2 }))), [
+    t.deepEqual(await acme.transaction((tx) => Array.fromAsync(tx.json(Price).range({ limit: 2 }))), [
       { key: 'p1', value: { cents: 100 } },
       { key: 'p3', value: { cents: 300 } },
     ]);
@@ -126,7 +126,7 @@ staged(
 staged('a range cannot outlive its transaction, nor have limits of its own', {}, async (t, { db }) => {
   const kept = await db.space('acme').transaction((tx) => ({ range: tx.range() }));
   await t.throwsAsync(kept.range.next(), { code: 'bad-request', message: /has ended/ });
-  const limited = db.space('acme').transaction((tx) => all(tx.range({ timeoutMs: 5 } as object)));
+  const limited = db.space('acme').transaction((tx) => Array.fromAsync(tx.range({ timeoutMs: 5 } as object)));
   await t.throwsAsync(limited, { code: 'bad-request', message: /pass them to transaction/ });
 });
 

@@ -2,7 +2,7 @@ import test from 'ava';
 import * as fc from 'fast-check';
 import { COUNTER_TIMES_MAX, expiryOfAdd } from '../../src/counters/lifetime.js';
 import { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { addPlainly } from './plain-add.js';
 
 const [ONE, SERIAL] = [{ consistency: 'one' }, { consistency: 'serial' }] as const;
@@ -38,7 +38,7 @@ staged(
     for (const consistency of ['one', 'quorum'] as const)
       t.deepEqual(await db.counter('c').parts({ consistency }), [{ value: 10n, expiresAt }]);
     await stage.pause(4100);
-    t.deepEqual([await db.counter('c').get(), await all(db.counters())], [0n, []]);
+    t.deepEqual([await db.counter('c').get(), await Array.fromAsync(db.counters())], [0n, []]);
     while (recordsOf(stage) !== 0) await stage.pause(1000);
     t.is(await db.counter('c').add(1n, SERIAL), 1n);
   },
@@ -74,7 +74,7 @@ staged(
     for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
     cluster.start();
     await stage.pause(5000);
-    t.deepEqual([await db.counter('old').get({ consistency: 'all' }), await all(db.counters())], [0n, []]);
+    t.deepEqual([await db.counter('old').get({ consistency: 'all' }), await Array.fromAsync(db.counters())], [0n, []]);
   },
 );
 
@@ -89,7 +89,7 @@ staged('a scan leaves out a deleted counter that one of its two replicas still h
   // What n1 has coordinated is in no other stream.
   cluster.crash('n1');
   stage.world.heal();
-  t.deepEqual(await all(db.counters({ timeoutMs: 10_000 })), []);
+  t.deepEqual(await Array.fromAsync(db.counters({ timeoutMs: 10_000 })), []);
 });
 
 staged('a deletion needs a majority, and an add at one does not', THREE, async (t, stage) => {
@@ -173,7 +173,7 @@ staged('a restore brings back each expiry, and nothing that was deleted', THREE,
   await stage.beginBackup();
   await db.counter('kept').delete();
   t.like(await stage.beginRestore(), { countersWritten: 1, shortfalls: [] });
-  t.deepEqual([await db.counter('kept').parts(), await all(db.counters())], [parts, ['kept']]);
+  t.deepEqual([await db.counter('kept').parts(), await Array.fromAsync(db.counters())], [parts, ['kept']]);
   await addPlainly(db.counter('kept', { ttlMs: 100_000 }), 8n);
   await stage.beginRestore({ existing: 'overwrite' });
   t.is(await db.counter('kept').get(), 7n);

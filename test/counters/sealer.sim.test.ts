@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import type { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { createApplication, usedAt } from '../provisioning/staged-applications.js';
 import { addPlainly } from './plain-add.js';
 
@@ -54,7 +54,7 @@ staged('while a node is dead an expired counter becomes one record, and stays go
     cluster.names.map((name) => entriesAt(stage, name)),
     [1, 1, 1],
   );
-  t.deepEqual([await db.counter('visits:0').get(), await all(db.counters())], [7n, ['visits:0']]);
+  t.deepEqual([await db.counter('visits:0').get(), await Array.fromAsync(db.counters())], [7n, ['visits:0']]);
 });
 
 staged('while a node is dead an expired limiter shrinks, and then works again', { nodes: 3 }, async (t, stage) => {

@@ -1,6 +1,5 @@
 /** An example of each call in the guarantees, with the data that it works on. */
 import { type Client, keyOf, type Lock, queue, type Space, table } from '@memdb/client';
-import { all } from '../client/support/client-stage.js';
 
 /** Where one example runs. It has the keys that begin with `key`, and the space of that name, to itself. */
 export interface Place {
@@ -221,7 +220,10 @@ const counters: Examples = {
 
 const tables: Examples = {
   fill: (at) => setRows(at, ['a', 'b'], 1),
-  state: (at) => at.space.transaction((tx) => Promise.all([all(tx.table(ROWS).by('byN').range()), all(tx.range())])),
+  state: (at) =>
+    at.space.transaction((tx) =>
+      Promise.all([Array.fromAsync(tx.table(ROWS).by('byN').range()), Array.fromAsync(tx.range())]),
+    ),
   change: (at) => setRows(at, ['a', 'b'], 2),
   reads: {
     'rows.get': (at) => rows(at).get('a'),

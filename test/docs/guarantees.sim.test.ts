@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client, Lock } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
-import { all, clientOn, cutOff, failureOf, pass, withClient } from '../client/support/client-stage.js';
+import { clientOn, cutOff, failureOf, pass, withClient } from '../client/support/client-stage.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { CELLS } from './guarantees.js';
 import { EXAMPLES, type Examples, LOOPS, type Place } from './guarantees-examples.js';
@@ -78,7 +78,7 @@ test('only a loop of one moment yields all its items if they are deleted after t
     const found = LOOPS.find(({ loops }) => call in loops);
     if (found === undefined) throw new Error(`${call} has no example`);
     await found.fill(place);
-    let missing = (await all(found.loops[call](place))).length;
+    let missing = (await Array.fromAsync(found.loops[call](place))).length;
     t.true(missing > 1, call);
     let clearing: Promise<unknown> | undefined;
     for await (const _ of found.loops[call](place)) {

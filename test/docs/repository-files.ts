@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-export const repository: string = fileURLToPath(new URL('../../..', import.meta.url));
+export const repository: string = join(import.meta.dirname, '../../..');
 const FOLDERS = 'src protocol ring clients clustermanager test bench scripts bin etc examples docs .ci'.split(' ');
 const NOT_OURS = /(^|\/)(node_modules|dist)(\/|$)/;
 

@@ -20,9 +20,7 @@ function running(seed: number, options: Partial<SimClusterOptions> = {}) {
 }
 
 async function all(names: AsyncIterable<string>): Promise<string[]> {
-  const found: string[] = [];
-  for await (const name of names) found.push(name);
-  return found.sort();
+  return (await Array.fromAsync(names)).sort();
 }
 
 const named = (prefix: string, count: number): string[] =>

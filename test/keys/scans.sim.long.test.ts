@@ -37,25 +37,19 @@ async function fill(db: Client, names: readonly string[]): Promise<void> {
   }
 }
 
-async function all(keys: AsyncIterable<string>): Promise<string[]> {
-  const found: string[] = [];
-  for await (const key of keys) found.push(key);
-  return found;
-}
-
 const named = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${index.toString().padStart(6, '0')}`);
 
 test('a scan returns every key once, and with a prefix only the matching keys', async (t) => {
   const { db, settle, cluster } = await running(1);
-  t.deepEqual(await settle(all(db.keys())), []);
+  t.deepEqual(await settle(Array.fromAsync(db.keys())), []);
   const users = named('user:', 3000);
   const orders = named('order:', 200);
   await settle(fill(db, [...users, ...orders]));
-  t.deepEqual((await settle(all(db.keys()))).sort(), [...orders, ...users]);
-  t.deepEqual((await settle(all(db.keys({ prefix: 'order:' })))).sort(), orders);
-  t.deepEqual(await settle(all(db.keys({ prefix: 'user:000123' }))), ['user:000123']);
-  t.deepEqual(await settle(all(db.keys({ prefix: 'nothing' }))), []);
+  t.deepEqual((await settle(Array.fromAsync(db.keys()))).sort(), [...orders, ...users]);
+  t.deepEqual((await settle(Array.fromAsync(db.keys({ prefix: 'order:' })))).sort(), orders);
+  t.deepEqual(await settle(Array.fromAsync(db.keys({ prefix: 'user:000123' }))), ['user:000123']);
+  t.deepEqual(await settle(Array.fromAsync(db.keys({ prefix: 'nothing' }))), []);
   await settle(db.close());
   t.is(cluster.fatal.size, 0);
 });
@@ -101,7 +95,7 @@ test('a scan returns each key that exists throughout exactly once, despite write
       key: TEST_KEYS.client,
       timeoutMs: 10_000,
     });
-    const found = await settle(all(other.keys()));
+    const found = await settle(Array.fromAsync(other.keys()));
     scanning = false;
     await settle(Promise.all(writers));
 
@@ -158,7 +152,7 @@ test('a scan reflects the writes and deletions that one replica of the majority 
   cluster.crash('n1');
   cluster.start(['n3']);
   cluster.awaitReady(['n2', 'n3']);
-  t.deepEqual((await settle(all(db.keys()))).sort(), named('late', 50));
+  t.deepEqual((await settle(Array.fromAsync(db.keys()))).sort(), named('late', 50));
   await settle(db.close());
 });
 
@@ -188,11 +182,11 @@ test('breaking out of a scan loop leaks nothing, and an abort signal ends a scan
 test('excess concurrent scans are refused with advice, and the node keeps serving', async (t) => {
   const { db, settle } = await running(6);
   await settle(fill(db, named('k', 2000)));
-  const scans = Array.from({ length: 100 }, () => all(db.keys({ timeoutMs: 8 })));
+  const scans = Array.from({ length: 100 }, () => Array.fromAsync(db.keys({ timeoutMs: 8 })));
   const results = await settle(Promise.allSettled(scans));
   const refused = results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
   t.true(refused.some(({ code, message }) => code === 'overloaded' && /try again in a moment/.test(message)));
-  t.is((await settle(all(db.keys()))).length, 2000);
+  t.is((await settle(Array.fromAsync(db.keys()))).length, 2000);
   await settle(db.close());
 });
 

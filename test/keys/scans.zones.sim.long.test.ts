@@ -1,6 +1,5 @@
 import { clusterUsage } from '@memdb/client/tools';
 import test from 'ava';
-import { all } from '../client/support/client-stage.js';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 import { ZonesStage } from '../harness/simulator/world/zones-stage.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
@@ -25,8 +24,8 @@ for (const [nodes, keys] of [
     await stage.pass(200);
     const countIn = (reply: string): number => reply.split('config:').length - 1;
     const listings: Record<string, () => Promise<unknown>> = {
-      keys: async () => t.is((await all(db.keys())).length, keys),
-      counters: async () => t.deepEqual(await all(db.counters()), ['hits']),
+      keys: async () => t.is((await Array.fromAsync(db.keys())).length, keys),
+      counters: async () => t.deepEqual(await Array.fromAsync(db.counters()), ['hits']),
       usage: async () => t.is((await clusterUsage(operator)).keys, keys),
       watch: async () => {
         let puts = 0;
@@ -40,7 +39,7 @@ for (const [nodes, keys] of [
       SCAN: async () => t.is(countIn(await redis('SCAN', '0', 'COUNT', '2000')), keys),
       DBSIZE: async () => t.is(await redis('DBSIZE'), `:${keys}\r\n`),
       FLUSHDB: () => redis('FLUSHDB'),
-      deleted: async () => t.deepEqual(await all(db.keys()), []),
+      deleted: async () => t.deepEqual(await Array.fromAsync(db.keys()), []),
     };
     for (const [name, list] of Object.entries(listings)) {
       const roundTrips = await stage.settle(stage.roundTripsOf(list));
@@ -55,5 +54,5 @@ test('a wave of partitions whose pages end early skips and repeats no key', asyn
   const db = await stage.client('a');
   const written = entries(300, 'k'.repeat(900));
   await stage.settle(db.setMany(written));
-  t.deepEqual((await stage.settle(all(db.keys()))).sort(), written.map(([key]) => key).sort());
+  t.deepEqual((await stage.settle(Array.fromAsync(db.keys()))).sort(), written.map(([key]) => key).sort());
 });

@@ -1,6 +1,6 @@
 import { keyOf, queue, table } from '@memdb/client';
 import type { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { DATA_TOKEN, managerApp } from '../harness/support/manager-app.js';
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');
@@ -46,7 +46,7 @@ staged('the routes for keys work in a space, and leave the main store alone', {}
   t.like(await ask(`GET /v1/kv/cGxhbg?space=${Buffer.from('t/acme').toString('base64url')}&encoding=base64url`), {
     text: 'max',
   });
-  t.deepEqual([await all(acme.keys()), await all(db.keys())], [['plan', 'seats'], ['t/acme']]);
+  t.deepEqual([await Array.fromAsync(acme.keys()), await Array.fromAsync(db.keys())], [['plan', 'seats'], ['t/acme']]);
 
   const events = (await app.ask('GET', '/v1/watch?space=t/acme&key=plan')).body ?? [];
   let watched = '';
@@ -85,7 +85,7 @@ staged('Redis commands and transactions over HTTP run in a space, and reach no d
     { status: 400 },
   );
   t.like(await ask('POST /16?space=acme', ['SET', 'a', 1]), { status: 400 });
-  t.deepEqual([await db.space('acme').get('from'), await all(db.atomic().keys())], ['5', ['kept']]);
+  t.deepEqual([await db.space('acme').get('from'), await Array.fromAsync(db.atomic().keys())], ['5', ['kept']]);
 });
 
 staged('spaces are listed, sized, expired and dropped over HTTP', {}, async (t, stage) => {
@@ -122,7 +122,7 @@ staged('gRPC calls work in a space and on it', {}, async (t, stage) => {
   t.deepEqual(await call('Scan', { space }), { keys: ['plan', 'seats'].map(base64) });
   t.deepEqual(await call('Range', { space, start: 's' }), { rows: [{ key: base64('seats'), value: base64('1') }] });
   t.like(await call('Set', { space: '', key: 'plan' }), { code: 'invalid_argument' });
-  t.deepEqual(await all(db.keys()), [space]);
+  t.deepEqual(await Array.fromAsync(db.keys()), [space]);
 
   t.deepEqual(await call('ListSpaces', {}), { names: [base64(space)] });
   t.deepEqual(await call('ExpireSpace', { name: space, ttl: '60s' }), { found: true });

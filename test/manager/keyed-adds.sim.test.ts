@@ -8,7 +8,7 @@ import type { World } from '@memdb/clustermanager/parts/platform/world.js';
 import { ApiError } from '@memdb/clustermanager/parts/requests/problem.js';
 import test from 'ava';
 import type { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { libraryClient } from '../harness/simulator/actors/connections.js';
 
 const THREE = { nodes: 3 };
@@ -56,7 +56,7 @@ staged(
     }
     await t.throwsAsync(managers[1].add('value', 'counter'), { code: 'idempotency-key-reused' });
     t.deepEqual([await stage.db.get('c'), await stage.db.counter('c').get()], ['1', 2n]);
-    t.deepEqual([await all(stage.db.keys()), stage.cluster.node('n1').store?.stats().keys], [['c'], 1]);
+    t.deepEqual([await Array.fromAsync(stage.db.keys()), stage.cluster.node('n1').store?.stats().keys], [['c'], 1]);
   },
 );
 

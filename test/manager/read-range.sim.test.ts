@@ -2,7 +2,7 @@ import type { RangeOptions } from '@memdb/client';
 import type { DataContext } from '@memdb/clustermanager/parts/data/data-context.js';
 import { type RangeCaller, readRange } from '@memdb/clustermanager/parts/data/read-range.js';
 import test from 'ava';
-import { all, clientOn, withClient } from '../client/support/client-stage.js';
+import { clientOn, withClient } from '../client/support/client-stage.js';
 
 /** Reads a page as a manager does that has this client, in a cluster with the application `shop`. */
 function readWith(client: object, options: RangeOptions): ReturnType<typeof readRange> {
@@ -38,7 +38,7 @@ test("the manager goes on from the cursor of an application's own client", (t) =
     const shop = await clientOn(cluster, 'shop', { keyPrefix: 'shop:' });
     await shop.setMany(['order:1', 'order:2'].map((key) => [key, 'v']));
     const first = shop.range({ prefix: 'order:', limit: 1 });
-    await all(first);
+    await Array.fromAsync(first);
     const { rows } = await readWith(db, { prefix: 'shop:order:', cursor: first.cursor });
     t.deepEqual(
       rows.map(({ key }) => Buffer.from(key).toString()),

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
-import { all, clientAt, fillDisks, pass, withClient } from '../client/support/client-stage.js';
+import { clientAt, fillDisks, pass, withClient } from '../client/support/client-stage.js';
 
 type Call = (db: Client, name: string) => Promise<unknown>;
 
@@ -18,7 +18,7 @@ const KINDS: Record<string, [Call, Call, Call]> = {
   contains: [set, (db, name) => db.contains(name), get],
   getMany: [set, async (db, name) => (await db.getMany([name, 'other']))[0].value, get],
   quorumGet: [set, async (db, name) => (await db.quorumGet(name)).value, get],
-  range: [set, async (db, name) => (await all(db.range({ prefix: name }))).length, get],
+  range: [set, async (db, name) => (await Array.fromAsync(db.range({ prefix: name }))).length, get],
   'serial get': [set, (db, name) => db.get(name, { consistency: 'serial' }), get],
   'failed cas': [set, async (db, name) => (await db.compareAndSet(name, { expected: 'w', next: 'x' })).actual, get],
   'serial key': [(db, name) => db.cas(name, undefined, 'v', TTL), get, get],

@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import test from 'ava';
 import { sourceMappedStackTrace } from '../../src/platform/process/source-stack.js';
 
@@ -10,7 +10,7 @@ test('stack positions in compiled files are mapped to the sources, and the rest 
       '\n',
     ),
   ).split('\n');
-  const source = fileURLToPath(new URL('../../../src/config/units.ts', import.meta.url));
+  const source = join(import.meta.dirname, '../../../src/config/units.ts');
   t.is(stack[0], 'Error: no');
   t.regex(stack[1] ?? '', new RegExp(`^ {4}at parse \\(${source.replaceAll('.', '\\.')}:\\d+:\\d+\\)$`));
   t.regex(stack[2] ?? '', new RegExp(`^ {4}at async ${source.replaceAll('.', '\\.')}:1:1$`));

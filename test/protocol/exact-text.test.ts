@@ -2,7 +2,6 @@ import {
   bytesOfBase64,
   EXPIRES_AT_MS_MAX,
   inexactNumber,
-  isWellFormed,
   jsonParts,
   lifetimeFor,
   parseDurationMs,
@@ -84,7 +83,6 @@ test('a time to live above the maximum becomes an absolute expiry', (t) => {
 test('conversions between text and bytes refuse input that they cannot convert losslessly', (t) => {
   t.is(textOfUtf8(Buffer.from('x\ufeffMüller\ufffd').subarray(1)), '\ufeffMüller\ufffd');
   for (const hex of ['4dfc6c', 'eda080', 'c080', 'e282']) t.is(textOfUtf8(Buffer.from(hex, 'hex')), undefined, hex);
-  t.deepEqual(['😀', '\ud83d', 'a\ude00'].map(isWellFormed), [true, false, false]);
   for (const text of ['+/8=', '-_8', ' +/\r\n8=\n']) t.deepEqual(bytesOfBase64(text), Buffer.of(0xfb, 0xff), text);
   for (const text of ['QUJDR', 'QQ==QQ==', 'a b', 'QQ===', 'QUJD!']) t.is(bytesOfBase64(text), undefined, text);
 });

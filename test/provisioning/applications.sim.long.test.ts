@@ -4,7 +4,7 @@ import test from 'ava';
 import { Applications, type WithUrls } from '../../src/provisioning/applications.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { crowdingApplications, operatorOf } from './staged-applications.js';
@@ -37,7 +37,10 @@ staged(
       t.is((await db.admin.status()).applications, undefined);
     }
     const bare = applicationClient(stage.cluster, stage.ports, made[0], { keyPrefix: '' });
-    t.deepEqual((await all(bare.keys())).filter((key) => key.startsWith('shop')).sort(), ['shop:k', 'shop:report']);
+    t.deepEqual((await Array.fromAsync(bare.keys())).filter((key) => key.startsWith('shop')).sort(), [
+      'shop:k',
+      'shop:report',
+    ]);
     await t.throwsAsync(bare.get('shop2:k'), { code: 'not-permitted', message: /begin with "shop:"/ });
     await t.throwsAsync(bare.counter('shop2:visits').get(), { code: 'not-permitted' });
     await t.throwsAsync(bare.database(1).get('shop:k'), { code: 'not-permitted' });
@@ -108,7 +111,7 @@ staged(
     for (let at = 0; at < 300; at++) await db.atomic(at < 100 ? 0 : at % 2).set(`k${at}`, VALUE);
     await db.set('plain', VALUE);
     t.true((await operator.show('cache')).usedBytes <= LIMIT);
-    t.true((await all(db.atomic(1).keys())).length > 15);
+    t.true((await Array.fromAsync(db.atomic(1).keys())).length > 15);
   },
 );
 
@@ -178,7 +181,7 @@ staged(
     stage.cluster.crash('n3');
     await operator.remove('shop');
     await stage.pause(15_000);
-    t.deepEqual([await all(stage.db.keys()), await all(stage.db.counters())], [[], []]);
+    t.deepEqual([await Array.fromAsync(stage.db.keys()), await Array.fromAsync(stage.db.counters())], [[], []]);
     await t.throwsAsync(stage.db.set('shop:k', ''), { code: 'not-permitted' });
     await t.throwsAsync(operator.create('shop', SMALL), { message: /is back or removed/ });
     stage.cluster.start(['n3']);

@@ -5,7 +5,7 @@ import { findApplication } from '../../src/provisioning/application-registry.js'
 import { Applications } from '../../src/provisioning/applications.js';
 import { redisPassword } from '../../src/redis/endpoint/password.js';
 import { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { createApplication, operatorOf } from './staged-applications.js';
@@ -28,7 +28,7 @@ staged('the fifteenth application is told how to make room, and then a hundred w
     await using db = applicationClient(stage.cluster, stage.ports, await operator.show(name));
     for (const store of [db, db.atomic(0), db.atomic(1)]) {
       await store.set(name, 'v');
-      t.deepEqual(await all(store.keys()), [name]);
+      t.deepEqual(await Array.fromAsync(store.keys()), [name]);
     }
   }
 });

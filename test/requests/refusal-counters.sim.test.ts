@@ -3,7 +3,7 @@ import test from 'ava';
 import { OPERATIONS } from '../../src/model/operation-table.js';
 import { Traffic } from '../../src/redis/admin/traffic.js';
 import { failureOf } from '../client/support/client-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { read } from '../docs/repository-files.js';
 import { createApplication, isRefused } from '../provisioning/staged-applications.js';
 
@@ -23,7 +23,7 @@ staged(
     const nameOf = (at: number): string => createHash('sha512').update(`${at}`).digest('hex').repeat(4);
     for (let at = 0; !(await isRefused(shop.set(nameOf(at), 'v')));) at++;
     t.deepEqual(ranges(), [0, 0]);
-    t.regex(await failureOf(all(shop.range())), /^memory-full/);
+    t.regex(await failureOf(Array.fromAsync(shop.range())), /^memory-full/);
     t.deepEqual(ranges(), [1, 0]);
 
     const traffic = new Traffic(telemetries[0]);

@@ -2,10 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 
-const script = fileURLToPath(new URL('../../scripts/check-layers.js', import.meta.url));
+const script = join(import.meta.dirname, '../../scripts/check-layers.js');
 
 /** Runs the check on a tree of files, and returns its exit code and output. */
 function check(t: ExecutionContext, files: Readonly<Record<string, string>>): { status: number | null; text: string } {

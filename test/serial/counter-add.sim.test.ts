@@ -7,7 +7,7 @@ import { Applications } from '../../src/provisioning/applications.js';
 import { addToRegister, PlainSums } from '../../src/serial/counter-add.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import { BackupStage } from '../backup/backup-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { addPlainly } from '../counters/plain-add.js';
 import { applicationClient, operatorOptions } from '../harness/simulator/actors/client/application-access.js';
 
@@ -162,7 +162,7 @@ staged('a burst that waits for a dead proposer counts once, and from when it is 
 
 staged('a refusal leaves nothing behind', THREE, async (t, stage) => {
   t.deepEqual(await stage.db.counter('c').tryAdd(6n, FIVE), { added: false, remaining: 5n });
-  t.deepEqual(await all(stage.db.counters()), []);
+  t.deepEqual(await Array.fromAsync(stage.db.counters()), []);
   while (stage.cluster.node('n1').store?.stats().registers !== 0) await stage.pause(1000);
 });
 

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
-import { all, clientAt, pass, withClient } from '../client/support/client-stage.js';
+import { clientAt, pass, withClient } from '../client/support/client-stage.js';
 import { addPlainly } from '../counters/plain-add.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 
@@ -77,7 +77,7 @@ test('a deletion whose coordinator dies takes effect whole or not at all, and sp
       await pass(cluster, 100);
       t.is(await other.counter('c').get(), left + 7n);
       t.is(await other.counter('c').add(1n), left + 8n);
-      t.is((await all(other.counters())).includes('idle'), !isIdleGone);
+      t.is((await Array.fromAsync(other.counters())).includes('idle'), !isIdleGone);
     });
   t.deepEqual([...outcomes].sort(), ['failed 0', 'failed 105', 'ok 0']);
 });

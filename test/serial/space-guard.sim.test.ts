@@ -1,7 +1,7 @@
 import { byteText, databaseKeyPrefix, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { failureOf } from '../client/support/client-stage.js';
-import { all, staged } from '../client/support/staged.js';
+import { staged } from '../client/support/staged.js';
 import { SpaceStage } from '../collections/spaces/space-stage.js';
 import { BareClient } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT } from '../harness/simulator/world/sim-cluster.js';
@@ -19,8 +19,8 @@ staged('no listing names the key of a database, and no plain write reaches it', 
   const { keys } = await db.admin.valuePage(undefined);
   t.deepEqual(
     [
-      await all(db.keys()),
-      (await all(db.range())).map(({ key }) => key),
+      await Array.fromAsync(db.keys()),
+      (await Array.fromAsync(db.range())).map(({ key }) => key),
       watched.slice(1),
       keys.map(({ key }) => byteText(key)),
     ],

@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
 import type { RequestKind } from '../../src/server/replication-components.js';
-import { all, pass, withClient } from '../client/support/client-stage.js';
+import { pass, withClient } from '../client/support/client-stage.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { BareConnections } from '../harness/simulator/actors/connections.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -28,8 +28,8 @@ const CALLS: Readonly<Record<RequestKind, Call>> = {
   batchReads: (db) => db.getMany(['k:plain']),
   counterAdds: (_db, cluster) => addAtQuorum(cluster),
   counterReads: (db) => db.counter('c').get(),
-  scans: (db) => all(db.keys()),
-  ranges: (db) => all(db.range({ prefix: 'k:' })),
+  scans: (db) => Array.fromAsync(db.keys()),
+  ranges: (db) => Array.fromAsync(db.range({ prefix: 'k:' })),
   serial: (db) => db.cas('serial', undefined, 'v'),
 };
 

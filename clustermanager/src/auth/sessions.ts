@@ -114,12 +114,11 @@ export class Sessions {
   }
 
   #leaseOf({ sessionId }: Session): Lease {
-    let lease = this.#leases.get(sessionId);
-    if (lease === undefined) {
-      lease = { untilMs: Number.NEGATIVE_INFINITY, hadQuorum: true, renewal: undefined };
-      this.#leases.set(sessionId, lease);
-    }
-    return lease;
+    return this.#leases.getOrInsert(sessionId, {
+      untilMs: Number.NEGATIVE_INFINITY,
+      hadQuorum: true,
+      renewal: undefined,
+    });
   }
 
   /** Without a quorum any replica's word counts, and without that the token does, since operators need the dashboard most then. */

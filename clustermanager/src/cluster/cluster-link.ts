@@ -70,10 +70,7 @@ export class ClusterLink {
    */
   async opened(waitMs: number = OPERATION_TIMEOUT_MS): Promise<Client> {
     if (this.#client !== undefined) return this.#client;
-    let wake = (): void => {};
-    const connected = new Promise<void>((resolve) => {
-      wake = resolve;
-    });
+    const { promise: connected, resolve: wake } = Promise.withResolvers<void>();
     this.#waiting.add(wake);
     await waitFor(this.#world, connected, waitMs);
     this.#waiting.delete(wake);

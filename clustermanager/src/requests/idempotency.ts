@@ -71,8 +71,7 @@ export class IdempotentAnswers {
   #runAndCache(who: string, name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     const answer = act();
     const kept: CacheEntry = { request, answer, untilMs: this.#nowMs() + IDEMPOTENCY_CACHE_TTL_MS, bytes: undefined };
-    const share = this.#shares.get(who) ?? { entries: new Map(), bytes: 0 };
-    this.#shares.set(who, share);
+    const share = this.#shares.getOrInsert(who, { entries: new Map(), bytes: 0 });
     share.entries.set(name, kept);
     this.#answers++;
     answer.then(

@@ -1,4 +1,4 @@
-import { inexactNumber, isWellFormed, jsonParts, textOfUtf8 } from '@memdb/protocol';
+import { inexactNumber, jsonParts, textOfUtf8 } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX, JSON_COMMAND_ITEMS_MAX, JSON_FIELD_ITEMS_MAX, JSON_VALUE_ITEMS_MAX } from '../limits.js';
 import { type ApiError, badRequest } from './problem.js';
 
@@ -107,6 +107,6 @@ function parsesLosslessly(number: string): boolean {
 
 /** Throws ApiError for text that UTF-8 cannot encode. */
 export function checkedText(text: string): string {
-  if (isWellFormed(text)) return text;
+  if (text.isWellFormed()) return text;
   throw badRequest('Text cannot have half of a surrogate pair, such as "\\ud800". Send such data as bytes.');
 }

@@ -15,8 +15,9 @@ export interface DevProcessOptions {
 
 /** A child process of `memdb dev`, from spawn to exit. `Ready` is what it reports once it has started. */
 export abstract class DevProcess<Ready> {
+  readonly #start: PromiseWithResolvers<Ready> = Promise.withResolvers();
   /** Resolves once the process has started. Rejects if it cannot start, or is stopped first. */
-  readonly ready: Promise<Ready>;
+  readonly ready: Promise<Ready> = this.#start.promise;
   readonly ended: Promise<void>;
   protected state: 'starting' | 'running' | 'stopping' = 'starting';
   /** Time between SIGTERM and SIGKILL. */
@@ -24,20 +25,12 @@ export abstract class DevProcess<Ready> {
   readonly #child: ChildNode;
   readonly #timers: SystemTimers = new SystemTimers();
   #startTimer: Timer | undefined;
-  #resolve: (ready: Ready) => void = () => {};
-  #reject: (error: Error) => void = () => {};
 
   constructor(command: 'server' | 'manager', { plan, environment, onDeath }: DevProcessOptions) {
-    this.ready = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
     const stopTimer = (): void => this.#stopStartTimer();
     this.ready.then(stopTimer, stopTimer);
-    let onEnded = (): void => {};
-    this.ended = new Promise((resolve) => {
-      onEnded = resolve;
-    });
+    const { promise: ended, resolve: onEnded } = Promise.withResolvers<void>();
+    this.ended = ended;
     this.#child = startChildNode({
       arguments: [command, '--config', plan.configFile, '--parent-channel'],
       environment: nodeEnvironment(environment),
@@ -72,13 +65,13 @@ export abstract class DevProcess<Ready> {
   protected finishStart(ready: Ready): void {
     if (this.state !== 'starting') return;
     this.state = 'running';
-    this.#resolve(ready);
+    this.#start.resolve(ready);
   }
 
   protected failStart(message: string): void {
     if (this.state !== 'starting') return;
     this.state = 'stopping';
-    this.#reject(this.startError(message));
+    this.#start.reject(this.startError(message));
   }
 
   /** Calls `callback` if the process is still starting after `delayMs`. Replaces the previous such timer. */

@@ -30,8 +30,7 @@ export function orderReplicas(
     const sorted = row.toSorted((a, b) => a - b);
     const order = new Set([...before[partition].filter((node) => row.includes(node)), ...sorted]);
     const open = [...order].map((number) => byNumber.get(number) as WireNode);
-    const group = groups.get(sorted.join()) ?? { partitions: [], ranked: [], open };
-    groups.set(sorted.join(), group);
+    const group = groups.getOrInsert(sorted.join(), { partitions: [], ranked: [], open });
     group.partitions.push(partition);
   }
   const largestFirst = [...groups.values()].sort((a, b) => b.partitions.length - a.partitions.length);

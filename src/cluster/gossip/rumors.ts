@@ -26,11 +26,7 @@ export class Rumors {
 
   /** Adds a rumor about a member, and keeps the rumors about it that other suspecting nodes started. */
   add(member: Member): void {
-    let byAccuser = this.#rumors.get(member.uuid);
-    if (byAccuser === undefined) {
-      byAccuser = new Map();
-      this.#rumors.set(member.uuid, byAccuser);
-    }
+    const byAccuser = this.#rumors.getOrInsertComputed(member.uuid, () => new Map());
     byAccuser.set(member.claim.by, { member, sentCount: 0, number: this.#nextRumorSequence++ });
   }
 

@@ -33,10 +33,8 @@ export class SupervisedProcess {
     this.number = options.number;
     const child = startChildServer(options.environment, options.onLine);
     this.signal = child.signal;
-    let onStarted = (): void => {};
-    this.started = new Promise((resolve) => {
-      onStarted = resolve;
-    });
+    const { promise: started, resolve: onStarted } = Promise.withResolvers<void>();
+    this.started = started;
     this.ended = child.ended.then((how) => {
       this.hasExitedCleanly = how === 'exit code 0' || (how === 'SIGTERM' && this.phase === 'starting');
       if (this.phase === 'starting' && this.departure === undefined) {

@@ -1,12 +1,4 @@
-import {
-  bytesOfBase64,
-  byteText,
-  ELEMENTS_TYPES,
-  isWellFormed,
-  TYPE_DESCRIPTORS,
-  textBytes,
-  textOfUtf8,
-} from '@memdb/protocol';
+import { bytesOfBase64, byteText, ELEMENTS_TYPES, TYPE_DESCRIPTORS, textBytes, textOfUtf8 } from '@memdb/protocol';
 import type { StreamState } from '../../rdb/values.js';
 import { idText, keyOfId } from '../../redis/commands/streams/stream-ids.js';
 import type { JsonObject } from '../../terminal/json-value.js';
@@ -108,7 +100,7 @@ function listOf(source: string): readonly unknown[] | undefined {
 }
 
 function wordOf(text: unknown, isBase64: boolean): string | undefined {
-  if (typeof text !== 'string' || !isWellFormed(text)) return undefined;
+  if (typeof text !== 'string' || !text.isWellFormed()) return undefined;
   const bytes = isBase64 ? bytesOfBase64(text) : Buffer.from(text);
   return bytes && byteText(bytes);
 }

@@ -7,7 +7,6 @@ const clocks: WeakMap<Client, Promise<() => number>> = new WeakMap();
 /** The time of the nodes, in Unix milliseconds. They are asked once, and only when it is needed, since that waits for a dead node. */
 export async function clusterNowMs(options: ReadOptions): Promise<number> {
   const { client } = options;
-  const clock = clocks.get(client) ?? readClusterClock(client, options);
-  clocks.set(client, clock);
+  const clock = clocks.getOrInsertComputed(client, () => readClusterClock(client, options));
   return (await clock)();
 }

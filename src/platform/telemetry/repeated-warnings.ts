@@ -36,17 +36,15 @@ export class RepeatedWarnings {
 
   log(level: LogLevel, event: string, fields: LogFields): void {
     if (this.#talliesByEvent.size === 0) this.#timers.start(PERIOD_MS, this.#endPeriod);
-    const tallies = this.#talliesByEvent.get(event) ?? new Map<string, Tally>();
-    this.#talliesByEvent.set(event, tallies);
+    const tallies = this.#talliesByEvent.getOrInsertComputed(event, () => new Map<string, Tally>());
     let subject = subjectOf(fields);
     if (!tallies.has(subject) && tallies.size >= LINES_PER_EVENT_MAX) subject = FURTHER_WARNINGS;
-    const tally = tallies.get(subject) ?? {
+    const tally = tallies.getOrInsert(subject, {
       allowed: subject === FURTHER_WARNINGS ? 0 : SAME_LINES_MAX,
       repeated: 0,
       level,
       fields,
-    };
-    tallies.set(subject, tally);
+    });
     if (tally.allowed > 0) {
       tally.allowed--;
       this.#write(level, event, fields);

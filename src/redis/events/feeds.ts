@@ -14,8 +14,7 @@ export class Feeds {
 
   join(database: number, listener: FeedListener): Feed {
     const Kind = isAtomicDatabase(database) ? AtomicFeed : WatchedFeed;
-    const feed = this.#feeds.get(database) ?? new Kind(database, this.#options);
-    this.#feeds.set(database, feed);
+    const feed = this.#feeds.getOrInsertComputed(database, () => new Kind(database, this.#options));
     feed.listeners.add(listener);
     return feed;
   }

@@ -32,8 +32,7 @@ export class LoadedScripts {
   }
 
   add(script: Script, owner: string, onDropped: (script: Script, owner: string) => void): void {
-    const holding = this.#holdings.get(owner) ?? { owner, scripts: new Map(), bytes: 0 };
-    this.#holdings.set(owner, holding);
+    const holding = this.#holdings.getOrInsert(owner, { owner, scripts: new Map(), bytes: 0 });
     if (!holding.scripts.delete(script.sha)) this.#count(holding, bytesOfScript(script));
     holding.scripts.set(script.sha, script);
     while (this.#bytes > LOADED_BYTES_MAX) {

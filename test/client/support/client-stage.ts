@@ -41,12 +41,6 @@ export async function failureOf(call: Promise<unknown>): Promise<string> {
   return error instanceof MemDbError ? `${error.code} ${error.outcome}: ${error.message}` : `no MemDbError: ${error}`;
 }
 
-export async function all<Item>(scan: AsyncIterable<Item>): Promise<Item[]> {
-  const items: Item[] = [];
-  for await (const item of scan) items.push(item);
-  return items;
-}
-
 export function pass({ world }: SimCluster, ms: number): Promise<void> {
   return new Promise((resolve) => world.at(world.nowMs + ms, resolve));
 }

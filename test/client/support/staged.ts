@@ -16,12 +16,6 @@ export function staged(
   });
 }
 
-export async function all<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
-  const found: Item[] = [];
-  for await (const item of items) found.push(item);
-  return found;
-}
-
 /** How many moments of spaces the running nodes keep. */
 export function pinsIn({ cluster, world }: BackupStage): number {
   const running = cluster.names.filter((name) => world.isRunning(name));

@@ -41,8 +41,7 @@ export class RecoveryChecker {
     const metas = new Map<string, Int32Array>();
     for (const [index, { key, kind, counter }] of sample.records.entries()) {
       const table = kind === RecordKind.meta ? metas : newest;
-      const lsns = table.get(key) ?? new Int32Array(sample.records.length + 1);
-      table.set(key, lsns);
+      const lsns = table.getOrInsertComputed(key, () => new Int32Array(sample.records.length + 1));
       const held = sample.records[(lsns[index] ?? 0) - 1];
       if (held === undefined || kind === RecordKind.meta || counter > held.counter) lsns.fill(index + 1, index + 1);
     }

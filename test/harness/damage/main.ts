@@ -4,7 +4,6 @@
  */
 import { fork } from 'node:child_process';
 import { availableParallelism } from 'node:os';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { damageSample } from './damage-sample.js';
 import { SAMPLE_NAMES } from './log-sample.js';
@@ -40,6 +39,6 @@ if (values.parts === undefined) {
 
 function ended(words: readonly string[]): Promise<number | null> {
   return new Promise((resolve) => {
-    fork(fileURLToPath(import.meta.url), words).once('exit', resolve);
+    fork(import.meta.filename, words).once('exit', resolve);
   });
 }

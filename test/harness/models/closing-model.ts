@@ -34,8 +34,7 @@ export function closingModel(flaw?: Flaw): Model {
   const numbers = new Map<string, number>();
   const numberOf = (state: State): number => {
     const text = JSON.stringify(state);
-    if (!numbers.has(text)) numbers.set(text, texts.push(text) - 1);
-    return numbers.get(text) as number;
+    return numbers.getOrInsertComputed(text, () => texts.push(text) - 1);
   };
   // The last replica may have missed the key's whole life.
   const first = (['deleted', 'nothing'] as const).map((holds) =>

@@ -40,8 +40,7 @@ export function counterPurgeModel(replicas: number, addsMax: number, flaw?: Flaw
   const numbers = new Map<string, number>();
   const numberOf = (state: State): number => {
     const text = JSON.stringify(state);
-    if (!numbers.has(text)) numbers.set(text, texts.push(text) - 1);
-    return numbers.get(text) as number;
+    return numbers.getOrInsertComputed(text, () => texts.push(text) - 1);
   };
   const empty = Array.from({ length: replicas }, () => ({ entry: 0, removal: 0, watermark: 0, removed: 0 }));
   return {

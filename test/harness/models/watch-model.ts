@@ -90,8 +90,7 @@ export function watchModel(rules: WatchRules): Model {
     replicas.sort((one, other) => rankOf(one) - rankOf(other));
     const first = typeof read === 'object' ? Object.values(read) : read;
     const name = [replicas.map(rankOf), proposals, decided, current, isNamed, first, delivered, broken].join(' ');
-    if (!numbers.has(name)) numbers.set(name, states.push(state) - 1);
-    return numbers.get(name) as number;
+    return numbers.getOrInsertComputed(name, () => states.push(state) - 1);
   };
   const blank = { promised: 0, accepted: 0, version: 0, hasUnreadRecord: false, votes: 0, hasAnswered: false };
   const replicas = REPLICAS.map((at) => ({ ...blank, isFollowed: at < rules.logs }));

@@ -2,11 +2,11 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { SelectionError, selectTests } from './select-tests.js';
 import { processesOf } from './shared-processes.js';
 
-const ROOT = fileURLToPath(new URL('../../../../', import.meta.url));
+const ROOT = join(import.meta.dirname, '../../../..');
 const AVA = 'node_modules/ava/entrypoints/cli.js';
 const ISOLATE = new URL('./isolate.js', import.meta.url);
 

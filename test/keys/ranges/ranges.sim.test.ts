@@ -2,14 +2,14 @@ import type { Client, RangeOptions } from '@memdb/client';
 import { cursorOfWholeNames } from '@memdb/client/tools';
 import test from 'ava';
 import type { Ranges } from '../../../src/keys/ranges/ranges.js';
-import { all, clientOn, failureOf, pass, withClient } from '../../client/support/client-stage.js';
+import { clientOn, failureOf, pass, withClient } from '../../client/support/client-stage.js';
 import type { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
 
 const named = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, at) => `${prefix}${10_000 + at}`);
 const fill = (db: Client, names: readonly string[]) => db.setMany(names.map((key) => [key, 'v']));
 const keysOf = async (db: Client, options?: RangeOptions): Promise<string[]> =>
-  (await all(db.range(options))).map(({ key }) => key);
+  (await Array.fromAsync(db.range(options))).map(({ key }) => key);
 
 /** How much a range adds to the listings and to the single reads of all nodes. */
 async function costOf(cluster: SimCluster, range: () => Promise<unknown>): Promise<number[]> {
@@ -142,7 +142,7 @@ test('a range fails without a majority, and goes on once the nodes are back and 
     cluster.start(['n1', 'n2']);
     await pass(cluster, 3000);
     t.deepEqual(treesOf(cluster, 'n1'), ['k: 1200']);
-    t.is([...found, ...(await all(range)).map(({ key }) => key)].join(), names.join());
+    t.is([...found, ...(await Array.fromAsync(range)).map(({ key }) => key)].join(), names.join());
   }));
 
 test('a keyPrefix bounds the open ends of a range, and is in no key or cursor', (t) =>
@@ -152,7 +152,7 @@ test('a keyPrefix bounds the open ends of a range, and is in no key or cursor', 
     t.deepEqual(await keysOf(shop, { delimiter: '/' }), ['a', 'b/', 'c']);
     t.deepEqual(await keysOf(shop, { start: 'b', reverse: true }), ['c', 'b/1']);
     const range = shop.range({ end: 'c', limit: 1 });
-    await all(range);
+    await Array.fromAsync(range);
     t.notRegex(Buffer.from(range.cursor as string, 'base64url').toString(), /shop/);
     t.deepEqual(await keysOf(shop, { end: 'c', cursor: range.cursor }), ['b/1']);
   }));
@@ -162,7 +162,7 @@ test('a cursor passes between a client with a keyPrefix and one that spells whol
     await fill(db, ['shop:a:1', 'shop:a:2']);
     const shop = await clientOn(cluster, 'shop', { keyPrefix: 'shop:' });
     const [short, whole] = [shop.range({ prefix: 'a:', limit: 1 }), db.range({ prefix: 'shop:a:', limit: 1 })];
-    await Promise.all([all(short), all(whole)]);
+    await Promise.all([Array.fromAsync(short), Array.fromAsync(whole)]);
     t.deepEqual(await keysOf(shop, { prefix: 'a:', cursor: whole.cursor }), ['a:2']);
     for (const { cursor } of [short, whole])
       t.is(cursorOfWholeNames({ prefix: 'shop:a:', cursor }, 'shop:'), whole.cursor as string);
@@ -181,7 +181,7 @@ for (const nodes of [3, 6])
       const logEnds = () => cluster.names.map((name) => cluster.node(name).store?.lastLsn);
       const before = logEnds();
       t.deepEqual(
-        await all(db.range({ prefix: 'doc:' })),
+        await Array.fromAsync(db.range({ prefix: 'doc:' })),
         names.map((key) => ({ key, value: text })),
       );
       t.deepEqual(logEnds(), before);

@@ -3,7 +3,7 @@ import type { NodeFindings } from '@memdb/protocol';
 import { nodeStatus } from '../../../src/node/status.js';
 import type { BackupStage } from '../../backup/backup-stage.js';
 import { failureOf } from '../../client/support/client-stage.js';
-import { all, staged } from '../../client/support/staged.js';
+import { staged } from '../../client/support/staged.js';
 import { createApplication, isRefused, usedAt } from '../../provisioning/staged-applications.js';
 
 const LIMIT = 256 * 1024;
@@ -20,7 +20,7 @@ for (const store of ['leaderless store', 'Redis'])
     async (t, stage) => {
       const application = await createApplication(stage, 'shop', { memory: LIMIT, databases: 2 });
       const db = store === 'Redis' ? application.atomic() : application;
-      const range = () => all(db.range({ prefix: 'k:' }));
+      const range = () => Array.fromAsync(db.range({ prefix: 'k:' }));
       let count = 0;
       while (count < 100) await db.set(nameOf(count++), 'v');
       await stage.pause(2000);
@@ -44,18 +44,18 @@ staged(
   async (t, stage) => {
     const { db } = stage;
     let count = 0;
-    await all(db.range());
+    await Array.fromAsync(db.range());
     while (metricOf(stage, 'range_index_state') === 0) await db.set(nameOf(count++), 'v');
     t.regex(warningsOf(stage), /the indexes of ranges \(.*\) give way after .* more in storage.max_memory/);
     const warnedAt = count;
     while (count < 1.05 * warnedAt) await db.set(nameOf(count++), 'v');
-    t.is((await all(db.range())).length, count);
+    t.is((await Array.fromAsync(db.range())).length, count);
 
     while (!(await isRefused(db.set(nameOf(count), 'v')))) count++;
     await stage.pause(1000);
     t.true(count * nameOf(0).length > 0.7 * 2 ** 21, `${count} keys`);
     t.deepEqual([metricOf(stage, 'range_index_bytes'), metricOf(stage, 'range_indexes_dropped_total')], [0, 1]);
-    t.regex(await failureOf(all(db.range())), /^memory-full not-applied.*index of all names.*on node 1/);
+    t.regex(await failureOf(Array.fromAsync(db.range())), /^memory-full not-applied.*index of all names.*on node 1/);
     t.is(metricOf(stage, 'range_index_state'), 2);
     t.regex(warningsOf(stage), /ranges fail, since their index has no room/);
   },
@@ -72,7 +72,7 @@ staged(
     const admin = stage.adminClient();
     const spareBytes = async () => ((await admin.admin.status()).applications as { spareBytes: number }).spareBytes;
     t.true((await spareBytes()) > 2 ** 18);
-    await all(db.range());
+    await Array.fromAsync(db.range());
     await stage.pause(2000);
     t.regex(warningsOf(stage), /the indexes of ranges .* before their applications are full/);
     t.is(await spareBytes(), 0);
@@ -83,7 +83,7 @@ staged(
   'an index that has grown pushes no keys out of a cache',
   { memoryBytesMax: 2 ** 21, eviction: 'allkeys-lru' },
   async (t, stage) => {
-    await all(stage.db.range());
+    await Array.fromAsync(stage.db.range());
     for (let count = 0; count < 3000; count++) await stage.db.set(nameOf(count), 'v');
     await stage.pause(1000);
     t.deepEqual([metricOf(stage, 'range_index_bytes'), metricOf(stage, 'range_indexes_dropped_total')], [0, 1]);

@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import { decodeLockLine, lockTag, textBytes } from '@memdb/protocol';
 import test from 'ava';
-import { all, clientOn, pass, proposerOf, withClient } from '../../client/support/client-stage.js';
+import { clientOn, pass, proposerOf, withClient } from '../../client/support/client-stage.js';
 import { withUntaggedTickets } from '../../harness/simulator/actors/client/untagged-tickets.js';
 import { libraryClient } from '../../harness/simulator/actors/connections.js';
 import type { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
@@ -54,7 +54,7 @@ test('dead candidates leave the line behind a living leader, and no observer nam
   withClient(PROMPT, async (db, cluster) => {
     const observer = await clientOn(cluster, 'observer');
     const term = await db.election('a').campaign('first');
-    const heard = all(observer.election('a').observe());
+    const heard = Array.fromAsync(observer.election('a').observe());
     await queue(cluster, 'dead', 10);
     await queue(cluster, 'next', 1);
     cluster.world.crash('dead');
@@ -157,7 +157,7 @@ test('nodes recognize a line in every order of fields that release 0.8.0 has sto
     for (const node of cluster.names) cluster.crash(node);
     cluster.start();
     await pass(cluster, 4000);
-    t.deepEqual(await all(db.keys()), []);
+    t.deepEqual(await Array.fromAsync(db.keys()), []);
   }));
 
 test('a node that has too many tickets forgets the oldest lines, and still frees a new lock', (t) =>

@@ -2,12 +2,11 @@ import { mkdtempSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Child, type ChildSetup, type Ended } from '../../../bench/servers/child.js';
 import { unexpectedErrorIn } from '../../harness/support/unexpected-errors.js';
 import type { Teardown } from './teardown.js';
 
-export const repository: string = fileURLToPath(new URL('../../../..', import.meta.url));
+export const repository: string = join(import.meta.dirname, '../../../..');
 
 export interface StartOptions extends ChildSetup {
   readonly directory: string;

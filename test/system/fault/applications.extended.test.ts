@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { type Client, connect, keyOf } from '@memdb/client';
 import type { ApplicationsReport } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
@@ -22,7 +22,7 @@ const BACKLOG_MAX = 200;
 /** Enough that no two checkouts share a cart. */
 const CUSTOMERS = 400;
 const CENTS = 300;
-const FLOOD = fileURLToPath(new URL('flood-main.js', import.meta.url));
+const FLOOD = join(import.meta.dirname, 'flood-main.js');
 
 /** Spreads `count` calls over the outage, `lanes` at a time. Returns how many it has made before `stop`. */
 async function paced(

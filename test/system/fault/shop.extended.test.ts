@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Client } from '@memdb/client';
 import test, { type ExecutionContext } from 'ava';
 import { Program, temporaryDirectory } from '../e2e/memdb-process.js';
@@ -13,7 +12,7 @@ import { TestNetwork } from './test-network.js';
 
 const NODES = [0, 1, 2, 3, 4];
 const WORKERS = 3;
-const WORKER = fileURLToPath(new URL('shop-worker-main.js', import.meta.url));
+const WORKER = join(import.meta.dirname, 'shop-worker-main.js');
 const SALES_PER_PHASE = 60;
 
 test('a shop on five nodes keeps its books and its locks while nodes and workers die and links are cut', async (t) => {

@@ -1,7 +1,6 @@
 import { connect, keyOf, MemDbError } from '@memdb/client';
 import test from 'ava';
 import { type Books, Tenants } from '../../../examples/tenants.js';
-import { all } from '../../client/support/client-stage.js';
 import { clusterWithApplication } from './application-cluster.js';
 import { deadlineMs, within } from './events.js';
 
@@ -70,7 +69,7 @@ test('the books of many tenants are exact after a kill and a join, and one that 
       if (books !== JSON.stringify(expected.get(name))) wrong.push(`${name}: ${books}`);
     });
     t.deepEqual(wrong, []);
-    t.deepEqual(await untilAnswered(() => all(tenants.names())), NAMES.toSorted());
+    t.deepEqual(await untilAnswered(() => Array.fromAsync(tenants.names())), NAMES.toSorted());
   };
 
   await forEachTenant((name) => untilAnswered(() => tenants.signUp(name, PLAN)));

@@ -74,8 +74,7 @@ export class Heartbeat {
   }
 
   #checkLinkLiveness(link: Link): void {
-    const pulse = this.#pulses.get(link) ?? { chunks: -1, pushedBytes: 0, silentBeats: 0 };
-    this.#pulses.set(link, pulse);
+    const pulse = this.#pulses.getOrInsert(link, { chunks: -1, pushedBytes: 0, silentBeats: 0 });
     if (link.isUnavailable) this.#dispatcher.avoidance.reconsider(link);
     const { pushedBytes } = link;
     // While a node receives a long value over a slow link, it cannot answer the ping that is queued after it.

@@ -1,4 +1,4 @@
-import { isWellFormed, type MemDbError } from '@memdb/protocol';
+import type { MemDbError } from '@memdb/protocol';
 import { checkedKeyBytes, checkSignal } from '../calls/arguments.js';
 import { checkOptions, withLimitsOf } from '../calls/call-options.js';
 import type { Key, LockOptions } from '../options.js';
@@ -49,7 +49,7 @@ export class Election {
    * as this program's address. The term lasts until its `signal` aborts.
    */
   async campaign(value: string, options: LockOptions = {}): Promise<Lock> {
-    if (typeof value !== 'string' || !isWellFormed(value))
+    if (typeof value !== 'string' || !value.isWellFormed())
       throw badArgument("a candidate's value is text, such as its address, without lone surrogates.");
     if (this.#waiter !== undefined || this.#term?.isHeld() === true)
       throw badArgument(

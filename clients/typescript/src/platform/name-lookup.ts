@@ -50,14 +50,13 @@ export class NameLookup {
   addressesOf(host: string): Promise<LookupAddress[]> {
     const nowMs = this.#system.monotonicMs();
     for (const [other, { repeatAtMs }] of this.#names) if (nowMs > repeatAtMs + FORGET_MS) this.#names.delete(other);
-    const name = this.#names.get(host) ?? {
+    const name = this.#names.getOrInsert(host, {
       answer: undefined,
       repeatAtMs: 0,
       backoffMs: 0,
       hasResolved: false,
       lastAddresses: undefined,
-    };
-    this.#names.set(host, name);
+    });
     if (name.answer === undefined || nowMs >= name.repeatAtMs) name.answer = this.#lookUp(host, name);
     const { answer, lastAddresses } = name;
     if (lastAddresses === undefined) return answer;

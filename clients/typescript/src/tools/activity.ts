@@ -74,15 +74,13 @@ export async function clusterActivity(
     const seconds = Math.max(answer.windowMs, WINDOW_MS_MIN) / 1000;
     for (const key of answer.keys) {
       if (scope?.hasKey(showReportedKey(key)) === false) continue;
-      const entry = keys.get(idOfReportedKey(key)) ?? { key, sums: new Sums() };
-      keys.set(idOfReportedKey(key), entry);
+      const entry = keys.getOrInsert(idOfReportedKey(key), { key, sums: new Sums() });
       entry.sums.add(key, seconds);
     }
     for (const load of answer.clients) {
       if (scope?.hasClientKey(load.clientKey) === false) continue;
       const name = scope?.name ?? load.clientKey;
-      const sums = clients.get(name) ?? new Sums();
-      clients.set(name, sums);
+      const sums = clients.getOrInsertComputed(name, () => new Sums());
       sums.add(load, seconds);
       addRates(sums.byOperation, load.byOperation, seconds);
       addRates(sums.errors, load.errors, seconds);

@@ -114,8 +114,10 @@ class UsageSum {
     this.#deletedBytes += page.deletedBytes;
     this.#largest = [...this.#largest, ...page.largest].sort(largestFirst).slice(0, LARGEST_KEYS_SHOWN);
     for (const prefix of page.prefixes) {
-      const group = this.#groups.get(idOfReportedKey(prefix)) ?? { prefix, size: { keys: 0, bytes: 0, expiring: 0 } };
-      this.#groups.set(idOfReportedKey(prefix), group);
+      const group = this.#groups.getOrInsert(idOfReportedKey(prefix), {
+        prefix,
+        size: { keys: 0, bytes: 0, expiring: 0 },
+      });
       addSize(group.size, prefix, 1);
     }
     if (page.hasMorePrefixes) this.#isExact = false;

@@ -96,8 +96,7 @@ export function registerCommands(api: Api, context: DataContext): void {
     const database = Number(request.req.param('database') ?? 0);
     const { principal, space } = callerOf(request, validate(spaceQuery, request.req.query()));
     const db = await getDataClient(context, principal);
-    const runners = runnersOfClients.get(db) ?? [];
-    runnersOfClients.set(db, runners);
+    const runners = runnersOfClients.getOrInsert(db, []);
     runners[database] ??= context.options.commands(db, keyCount, database, principal.clientKeyId);
     return space === undefined ? runners[database] : runners[database].inSpace(space);
   };

@@ -75,8 +75,7 @@ export class ModelWorld implements Surroundings {
   }
 
   send(from: Party, to: string, message: Message): void {
-    const channel = this.channels.get(from.name + to) ?? { from: from.name, to, messages: [], speed: 1 };
-    this.channels.set(from.name + to, channel);
+    const channel = this.channels.getOrInsert(from.name + to, { from: from.name, to, messages: [], speed: 1 });
     if (this.#parties.get(to)?.isUp === true) channel.messages.push({ message, clock: from.clock });
   }
 

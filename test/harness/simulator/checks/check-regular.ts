@@ -40,8 +40,7 @@ function checkKey(
   for (const write of [...possible].sort((a, b) => a.begun - b.begun)) {
     const content = write.value === undefined ? 'absent' : `=${write.value}`;
     for (const kind of write.value === undefined ? [content] : [content, 'present']) {
-      const known = sources.get(kind) ?? new Sources();
-      sources.set(kind, known);
+      const known = sources.getOrInsertComputed(kind, () => new Sources());
       known.add(write.begun, endOf(write));
     }
   }

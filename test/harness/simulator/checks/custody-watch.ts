@@ -223,8 +223,7 @@ export class CustodyWatch {
     for (const name of this.#cluster.names) {
       const { topology, transfers, number } = this.#cluster.node(name);
       if (!this.#world.isRunning(name) || topology?.pending?.begun !== change.begun) continue;
-      const full = this.#full.get(name) ?? new Set();
-      this.#full.set(name, full);
+      const full = this.#full.getOrInsertComputed(name, () => new Set());
       for (const { partition } of planPartitionCopies(topology, number)) {
         if (transfers?.isFull(partition) !== true) full.delete(partition);
         else if (!full.has(partition)) {

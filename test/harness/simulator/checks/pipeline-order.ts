@@ -12,8 +12,7 @@ export class PipelineOrder {
 
   /** Checks an acknowledged write. `connection`: the connection or client that keeps writes to one key in order. */
   acknowledged(connection: object, write: WriteEvent, stamp: SeenStamp, broken: BrokenPromises): void {
-    const keys = this.#byConnection.get(connection) ?? new Map<string, Acknowledged[]>();
-    this.#byConnection.set(connection, keys);
+    const keys = this.#byConnection.getOrInsertComputed(connection, () => new Map<string, Acknowledged[]>());
     const others = keys.get(write.key) ?? [];
     for (const other of others.slice(-RECENT)) {
       const [first, second] = other.write.id < write.id ? [other, { write, stamp }] : [{ write, stamp }, other];

@@ -347,8 +347,7 @@ export class SerialWatch {
   #note(name: string, store: Store, key: string, hash: number, said: Omit<Reported, 'hash'>): void {
     // The record was dropped with its partition since.
     if (isDropped(store, { hash, lsn: said.lsn })) return;
-    const keys = this.#reported.get(name) ?? new Map<string, Reported>();
-    this.#reported.set(name, keys);
+    const keys = this.#reported.getOrInsertComputed(name, () => new Map<string, Reported>());
     const known = keys.get(key);
     const reported =
       known !== undefined && !isDropped(store, known)

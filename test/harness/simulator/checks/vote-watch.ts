@@ -59,8 +59,7 @@ export class VoteWatch {
     const ballot = ballotOf(key, proposal);
     const value = encodeSerialState(proposal);
     if (key.startsWith(COUNTER) && !this.#values.has(ballot)) this.#onRegister(key, proposal);
-    const known = this.#values.get(ballot) ?? value;
-    this.#values.set(ballot, known);
+    const known = this.#values.getOrInsert(ballot, value);
     if (Buffer.compare(known, value) === 0) return;
     this.#broken.add(`ballot ${stampText(proposal.accepted)} was proposed with two values`, key);
   }
@@ -89,8 +88,7 @@ export class VoteWatch {
     )
       return;
     if (proposal.hasRoot === true || !this.isDecided(key, proposal)) return;
-    const known = this.#decided.get(text) ?? stamp;
-    this.#decided.set(text, known);
+    const known = this.#decided.getOrInsert(text, stamp);
     // The repeat of a plain write renews the expiry of the value that it finds.
     const mayBeRenewed = proposal.isPlainValue === true && proposal.expiresAtMs !== 0;
     if (orderOf(known, stamp) !== 0 && !mayBeRenewed) {
@@ -121,8 +119,7 @@ export class VoteWatch {
   }
 
   #onRegister(name: string, { operations, value }: SerialState): void {
-    const sums = this.#sums.get(name) ?? new Set();
-    this.#sums.set(name, sums);
+    const sums = this.#sums.getOrInsertComputed(name, () => new Set());
     for (const [index, { verdict }] of listOperations(operations).entries()) {
       if (verdict !== SerialVerdict.applied && verdict !== SerialVerdict.repeated) continue;
       if (value.length !== 0) sums.add(viewOf(value).getBigInt64((index + 1) * REGISTER_NUMBER_BYTES, true));

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import test from 'ava';
 
-const simulator = fileURLToPath(new URL('./main.js', import.meta.url));
+const simulator = join(import.meta.dirname, 'main.js');
 
 test('the simulator prints its usage for --help and rejects an unknown option', (t) => {
   const run = (word: string) => spawnSync(process.execPath, [simulator, word], { encoding: 'utf8' });

@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
-const WORKER = fileURLToPath(new URL('./sim-worker.js', import.meta.url));
+const WORKER = join(import.meta.dirname, 'sim-worker.js');
 /** A run executes much code a few times, and most of its objects die young. */
 const V8_FLAGS = [
   '--always-sparkplug',

@@ -22,7 +22,6 @@ export function storedAt(image: SimDiskImage, path: string): { path: string; key
   const known = described.get(image);
   const storedPath = known && image.paths().find((each) => each.startsWith(path) && withoutSuffix(each) === path);
   if (known === undefined || storedPath === undefined) return { path, key: undefined };
-  const file = known.get(storedPath) ?? storedFileAt(storedPath, SIM_ENCRYPTION_KEYS);
-  known.set(storedPath, file);
+  const file = known.getOrInsertComputed(storedPath, () => storedFileAt(storedPath, SIM_ENCRYPTION_KEYS));
   return { path: storedPath, key: file.key };
 }

@@ -207,22 +207,15 @@ export class SimWorld {
 
   /** The disk of a node, running or not: its behaviour and its faults. */
   disk(name: string): SimDiskImage {
-    let disk = this.#disks.get(name);
-    if (disk === undefined) {
-      disk = new SimDiskImage(this.#root.fork(`${name}/image`), this.faults);
-      this.#disks.set(name, disk);
-    }
-    return disk;
+    return this.#disks.getOrInsertComputed(name, () => new SimDiskImage(this.#root.fork(`${name}/image`), this.faults));
   }
 
   /** The clock of a node's machine. */
   clock(name: string): SimClock {
-    let clock = this.#clocks.get(name);
-    if (clock === undefined) {
-      clock = new SimClock(this.#scheduler, this.#root.fork(`${name}/clock`).below(1_000_000));
-      this.#clocks.set(name, clock);
-    }
-    return clock;
+    return this.#clocks.getOrInsertComputed(
+      name,
+      () => new SimClock(this.#scheduler, this.#root.fork(`${name}/clock`).below(1_000_000)),
+    );
   }
 
   jumpWallClock(name: string, byMs: number): void {

@@ -1,4 +1,4 @@
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { eventually, type Namespace } from './namespace.js';
 
@@ -44,7 +44,7 @@ export async function startLoad(
   };
   await namespace.make({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'load' }, spec });
   await namespace.kubectl('wait', 'pod/load', '--for=condition=Ready', '--timeout=10m');
-  const entryPoints = [fileURLToPath(new URL('load-main.js', import.meta.url))];
+  const entryPoints = [join(import.meta.dirname, 'load-main.js')];
   const [{ text }] = buildSync({ entryPoints, bundle: true, platform: 'node', write: false }).outputFiles;
   await namespace.kubectlWith(
     text,

@@ -1,7 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import test from 'ava';
 import { temporaryDirectory } from '../../e2e/memdb-process.js';
 
@@ -11,7 +10,7 @@ test('the check runs only in a context that is named, and removes only its own n
   writeFileSync(calls, '');
   for (const [program, code] of Object.entries({ kubectl: 0, helm: 1 }))
     writeFileSync(join(folder, program), `#!/bin/sh\necho "$@" >> '${calls}'\nexit ${code}\n`, { mode: 0o755 });
-  const main = fileURLToPath(new URL('main.js', import.meta.url));
+  const main = join(import.meta.dirname, 'main.js');
   const check = (...words: string[]): number | null =>
     spawnSync(process.execPath, [main, '--image=memdb:1', ...words], { env: { PATH: folder } }).status;
   t.deepEqual([check(), check('--context='), readFileSync(calls, 'utf8')], [2, 2, '']);
