@@ -379,7 +379,7 @@ seeded('a flush through Sentinel and TLS is named in log, metrics and backups, a
   );
   t.regex(await text(`restore ${from} --at 1 --app shop --prefix t:`), /^12 keys restored/);
   t.is(await db.get('only-main'), undefined);
-  t.regex(await text(`restore ${from} --at 1 --app shop --store main --merge`), /^1 keys and 0 counters restored/);
+  t.regex(await text(`restore ${from} --at 1 --app shop --store main --merge`), /^1 key and 0 counters restored/);
   t.is(await db.get('only-main'), '1');
   t.regex(await text(`restore ${from} --at 1 --app shop --merge-spaces`), /^0 keys and 0 counters restored/);
   t.regex(await text(`backups ${from} --at 1 --app shop`), /\n1 .* no +\d+ +shop\/main=\d+( shop\/\d=\d+)+\n$/);

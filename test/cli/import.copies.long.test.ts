@@ -220,10 +220,7 @@ withSites('what an interrupted run has left makes room, and what cannot fit is r
   t.regex(await redis('GET first'), /a/);
 
   await cluster.run(`backup --to ${backup}`);
-  t.regex(
-    (await cluster.run(`restore --from ${backup} --app shop --prefix jobs --overwrite`)).text,
-    /^1 keys restored/,
-  );
+  t.regex((await cluster.run(`restore --from ${backup} --app shop --prefix jobs --overwrite`)).text, /^1 key restored/);
   await redis('FLUSHDB');
   await db.setMany(Array.from({ length: 600 }, (_, at) => [`${at}`, 'x'.repeat(1000)]));
   await cluster.run(`backup --to ${backup}-main`);

@@ -59,7 +59,7 @@ for (const things of GROUPS.values()) {
     t.false(bench.isOnDisk(MARK));
 
     const says = [
-      `${it.keys + bench.neighbourKeys} keys`,
+      plural(it.keys + bench.neighbourKeys, 'key'),
       it.counters > 0 && plural(it.counters, 'counter'),
       'restored',
       ...extras(it),

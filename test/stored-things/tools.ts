@@ -83,7 +83,7 @@ function restore(it: Facts, options: string, cell: Omit<Cell, 'run'>): Cell {
 }
 
 const restoredKeys = ({ keys, spaces, counters }: Facts, verb = 'restored'): Cell['says'] => [
-  `${keys} keys${counters > 0 ? ` and ${plural(counters, 'counter')}` : ''} ${verb}`,
+  `${plural(keys, 'key')}${counters > 0 ? ` and ${plural(counters, 'counter')}` : ''} ${verb}`,
   spaces > 0 && `${keys} keys of the backup are in ${plural(spaces, 'space')}`,
 ];
 const restored = (it: Facts): Cell['says'] => [held(it), ...restoredKeys(it), ...extras(it)];
@@ -192,7 +192,7 @@ export const TOOLS: Record<string, (it: Facts) => Cell | false> = {
     restore(it, '--merge-spaces', {
       from: 'changed',
       to: it.spaces > 0 ? 'merged' : 'changed',
-      says: [`${it.lacking} keys`, ...kept(it)],
+      says: [plural(it.lacking, 'key'), ...kept(it)],
     }),
   'restore --overwrite': (it) =>
     restore(it, '--overwrite', {

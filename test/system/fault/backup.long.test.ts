@@ -33,5 +33,5 @@ test.serial('backup and restore work on a file system without hard links', async
     t.regex(made.stdout.toString(), says);
   }
   const found = await runMemDb(t, ['restore', '--from', 'backup', '--dry-run'], at);
-  t.regex(found.stdout.toString(), /1 keys would be restored/, found.stderr);
+  t.regex(found.stdout.toString(), /1 key would be restored/, found.stderr);
 });
