@@ -1,6 +1,8 @@
+import { mock } from 'node:test';
 import { CollectionType, textBytes } from '@memdb/protocol';
 import test from 'ava';
 import { encodeLittleEndianAsLatin1, encodeSummaryAsLatin1, PageNameGenerator } from '../../src/model/page.js';
+import { PageTable } from '../../src/storage/index/page-table.js';
 import { childrenOf } from '../harness/simulator/checks/check-pages.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 import { keepState, proposalOf } from '../harness/support/serial-states.js';
@@ -64,3 +66,29 @@ for (const seed of [1, 2, 3, 4])
       t.deepEqual([pages.count, [...reached].filter((name) => !pages.has(name))], [reached.size, []]);
     }
   });
+
+test('a write looks up only the pages of its path, and a split only their children too', (t) => {
+  const [world, names] = [new StorageWorld(1), new PageNameGenerator(1, 1)];
+  const write = (children: readonly string[]): string => {
+    const name = names.next();
+    world.untilAdmitted(4096);
+    world.store.appendPage(world.hashOf('k'), { name, body: bodyOf(children) });
+    return name;
+  };
+  let counter = 0;
+  const lookupsFor = (top: () => string[]): number => {
+    const find = mock.method(PageTable.prototype, 'find');
+    const state = proposalOf({ counter: ++counter, node: 1, generation: 1 }, '');
+    keepState(world, 'k', { ...state, forgottenRetries: 0, hasRoot: true, value: rootOf(top()) });
+    world.store.pages.free(Number.POSITIVE_INFINITY);
+    find.mock.restore();
+    return find.mock.callCount();
+  };
+  const leaves = Array.from({ length: 20 }, () => Array.from({ length: 40 }, () => write([])));
+  const inner = leaves.map(write);
+  lookupsFor(() => inner);
+  const [first, ...others] = inner;
+  t.true(lookupsFor(() => [first, ...others.slice(0, -1), write(leaves[19].with(7, write([])))]) < 40);
+  const halves = [leaves[0].slice(0, 20), leaves[0].slice(20)];
+  t.true(lookupsFor(() => [...halves.map(write), ...others.slice(0, -1)].concat(write([]), write([]))) < 400);
+});

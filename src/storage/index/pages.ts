@@ -283,10 +283,9 @@ export class Pages {
     const heldBytes = contentsOffset(heldView, held) - held;
     const bytes = contentsOffset(view, start) - start;
     for (let at = CHILD_COUNT_BYTES; at < bytes || at < heldBytes; at += PAGE_NAME_BYTES) {
-      if (at < bytes && at < heldBytes) {
-        if (isSameName(heldView, held + at, view, start + at)) continue;
-        this.#handOverReferences(heldView, held + at, view, start + at);
-      }
+      if (at < bytes && at < heldBytes && isSameName(heldView, held + at, view, start + at)) continue;
+      // After an insertion or a removal, the old child of a place may only have moved.
+      if (bytes === heldBytes) this.#handOverReferences(heldView, held + at, view, start + at);
       if (at < heldBytes) this.#adjustReferenceCount(heldView, held + at, -REFERENCE_COUNT_UNIT);
       if (at >= bytes) continue;
       if (!this.#isSubtreeComplete(view, start + at, undefined, 0))
