@@ -75,3 +75,27 @@ test('an acceptor confirms an expiry only by its own clock and links, and then r
   world.settle();
   t.deepEqual(said, ['unavailable', 'unavailable', 'state', 'refused', 'accepted']);
 });
+
+test('an acceptor acknowledges an Accept only when a power cut cannot undo it', (t) => {
+  for (const durability of ['sync', 'interval'] as const) {
+    const world = new StorageWorld(1, { partitions: 1, durability });
+    world.untilAdmitted(4096);
+    const hash = world.hashOf('k');
+    const parts = { store: world.store, turn: { wallMs: 0, nowMs: 0 }, ballots: new Ballots(1, 0) };
+    const proposal = { ...FRESH_SERIAL_STATE, accepted: chosen, promised: chosen, isVote: true };
+    const said: unknown[] = [];
+    world.image.behaviour.isHung = true;
+    new SerialAcceptor(parts as SerialAcceptorOptions).accept(Namespace.key, hash, KEY, proposal, (answer) =>
+      said.push(answer),
+    );
+    world.store.commit();
+    world.run(500);
+    t.deepEqual(said, []);
+    world.image.behaviour.isHung = false;
+    world.run(500);
+    t.deepEqual(said, [{ kind: 'accepted' }]);
+    world.crash({ powerLoss: true });
+    world.open();
+    t.deepEqual(world.store.serial.read(Namespace.key, hash, viewOf(KEY), 0, KEY.length).accepted, chosen);
+  }
+});

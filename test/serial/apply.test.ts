@@ -195,3 +195,35 @@ test('a key drops a failure that its client reports as answered, unless a retry 
     [false, true],
   );
 });
+
+test('a late first attempt is not applied after the comparison of its retry has failed', (t) => {
+  const { swap } = keyOfSwaps();
+  t.deepEqual(
+    [
+      swap(1, 'wanted', 'x', { isRepeat: true, isInChain: false }),
+      swap(2, 'base', 'wanted'),
+      swap(1, 'wanted', 'x', { isInChain: false }),
+    ],
+    ['unmet base', 'applied', 'unmet base'],
+  );
+});
+
+test('a change that was proposed twice has the result of the proposal that was decided', (t) => {
+  for (const decided of [0, 1]) {
+    const operation = writeOf(Buffer.from('new'), { sequence: 7, sessionLow: 9, sessionHigh: -1 });
+    operation.valueBytesMax = 2 ** 20;
+    operation.change.returns = Returns.before;
+    const drafts = ['first', 'second'].map((found, at) => {
+      const draft = opening();
+      draft.makeFirm();
+      draft.value.pointToWholeArray(Buffer.from(found));
+      const lamport = { next: () => 100 + at } as unknown as LamportClock;
+      applyOperation(draft, operation, { ...STAMPER, lamport });
+      operation.onAbandoned(100 + at, STAMPER.self);
+      return draft;
+    });
+    applyOperation(drafts[decided], operation, STAMPER);
+    const { counter, value } = operation.result;
+    t.deepEqual([counter, `${Buffer.from(value.subarray())}`], decided === 0 ? [100, 'first'] : [101, 'second']);
+  }
+});

@@ -3,6 +3,7 @@ import test from 'ava';
 import { preferenceListOf } from '../../src/cluster/epochs/epoch-roles.js';
 import type { BareReply } from '../harness/simulator/actors/bare-client.js';
 import { type HashedKey, hashedKey } from '../harness/simulator/checks/hashed-key.js';
+import { SerialStage } from '../harness/simulator/world/serial-stage.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
@@ -61,6 +62,16 @@ test('a Paxos write proposed before a change of replicas is never reported as "n
   t.true(world.runUntil(() => reply !== undefined, world.nowMs + 20_000));
   t.not(reply?.error, undefined);
   t.is(reply?.error?.outcome, 'unknown', `${reply?.error?.code} ${reply?.error?.message}`);
+});
+
+test('a Paxos write that times out during its first proposal has an unknown outcome', (t) => {
+  const stage = new SerialStage(1);
+  const [proposer, ...others] = stage.replicas;
+  stage.swap(proposer, undefined, 'old');
+  const releases = others.map((name) => stage.stall(proposer, name));
+  t.like(stage.replyTo(stage.cas(proposer, 'old', 'new', 20)).error, { code: 'timeout', outcome: 'unknown' });
+  for (const release of releases) release();
+  t.is(stage.read(proposer).value, 'new');
 });
 
 function acceptedBy(cluster: SimCluster, name: string, { hash, bytes, view }: HashedKey): string | undefined {

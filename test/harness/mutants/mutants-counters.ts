@@ -172,7 +172,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-add-acknowledged-early',
     why: 'An add is acknowledged before its entry is synced.',
-    workload: 'counters',
+    test: 'test/counters/adds.sim.test.ts',
     file: ADDS,
     find: 'return this.#options.store.syncedLsn;',
     replace: 'return this.#options.store.lastLsn;',

@@ -36,7 +36,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'acceptance-not-synced',
     why: 'An acceptor acknowledges an Accept before syncing it.',
-    workload: 'serial',
+    test: 'test/serial/acceptor.test.ts',
     file: ACCEPTOR,
     find: "this.#whenSynced(() => answer({ kind: 'accepted' }));",
     replace: "answer({ kind: 'accepted' });",
@@ -141,7 +141,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'failed-comparison-not-kept',
     why: 'A delayed first attempt is evaluated again after the comparison of its retry has failed.',
-    workload: 'serial',
+    test: 'test/serial/apply.test.ts',
     file: 'dist/src/serial/kept-failure.js',
     find: '!isElsewhere && (failure === 0 || terms.followedUpTo === 0)',
     replace: 'failure === 0 || terms.followedUpTo === 0',
@@ -149,7 +149,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'change-tells-another-attempt',
     why: 'A change decided by another node returns the result of the last proposal instead of the decided one.',
-    workload: 'serial',
+    test: 'test/serial/apply.test.ts',
     file: APPLY,
     find: 'result.copyFrom(earlier.result);',
     replace: 'result.copyFrom(proposed.at(-1).result);',
@@ -234,6 +234,6 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/serial/coordinator.js',
     find: "mayBeApplied ? 'unknown'",
     replace: "operation.isWrite && operation.isRepeated ? 'unknown'",
-    workload: 'serial',
+    test: 'test/serial/coordinator.outcomes.sim.test.ts',
   },
 ];
