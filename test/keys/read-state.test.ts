@@ -44,3 +44,15 @@ test('an expired value that one replica has purged reads as absent, and is not r
   t.is(answer.value, undefined);
   t.true(answer.agreed);
 });
+
+test('a value that the replicas still hold reads as absent from its expiry on', (t) => {
+  const read = new KeyRead({ bytes: 0 });
+  read.set = SET;
+  read.clear();
+  const version = { kind: VersionKind.value, counter: 964, node: 1, expiresAtMs: 5000 };
+  for (const at of [0, 1]) read.recordReplicaVersion(at, Object.assign(new ReportedVersion(), version));
+  t.deepEqual(
+    [4999, 5000, 60_000].map((wallMs) => read.hasValue(wallMs)),
+    [true, false, false],
+  );
+});

@@ -223,3 +223,40 @@ test('the reads of a key that is written all the time are answered, and leave it
   isWriting = false;
   t.is(cluster.node('n1').replication?.serial.coordinator.pending, 0);
 });
+
+/** The other replicas have the value `y`, of which `n1` hears nothing until the links are healed. */
+function stageBehind() {
+  const staged = stage(3);
+  for (const node of ['n2', 'n3']) staged.world.cut(node, 'n1', { oneWay: true });
+  staged.overwrite('n2');
+  return staged;
+}
+
+test('a refused write gets no second stamp above a later write of its connection that is under way', (t) => {
+  const { world, session, wait, begin, holdStream, finalValue } = stageBehind();
+  const earlier = begin('n1', 'earlier');
+  const releases = ['n2', 'n3'].map(holdStream);
+  session.to('n1').counter += 20_000;
+  const later = begin('n1', 'later');
+  world.heal();
+  wait(300);
+  for (const release of releases) release();
+  t.deepEqual([outcomesOf([...earlier, ...later]), finalValue()], [['done', 'done'], 'later']);
+});
+
+test('a write keeps its expiry when it gets a second stamp', (t) => {
+  const { session, wait, finalValue } = stageBehind();
+  session.to('n1').set('key', 'x', LEVEL.quorum, () => {}, 5000, 2000);
+  wait();
+  t.is(finalValue(), 'x');
+  wait(1000);
+  t.is(session.get('n3', 'key').value, undefined);
+});
+
+test('a refused write gets no second stamp above its bound', (t) => {
+  const { cluster, session, begin, finalValue } = stageBehind();
+  withTerms(cluster, 'n1', { bound: session.to('n1').counter + 1000 });
+  const late = begin('n1', 'late');
+  t.is(finalValue(), 'y');
+  t.truthy(late[0].error);
+});

@@ -98,6 +98,17 @@ test('an outdated record from a peer is refused, and reported with the newer loc
   t.is(receiver.get('b'), 'finer');
 });
 
+test('of two records with the same counter, that of the higher node wins, whichever a replica had first', (t) => {
+  const { sender, receiver } = pair();
+  receiver.set('a', 'of node 3', 10, 3);
+  receiver.set('b', 'of node 1', 11, 1);
+  sender.set('a', 'of node 2', 10, 2);
+  sender.set('b', 'of node 2', 11, 2);
+  const [run] = runsOf(sender);
+  t.deepEqual(ingest(receiver, run), { stored: true, refused: [[1, 10, 3]] });
+  t.deepEqual([receiver.get('a'), receiver.get('b')], ['of node 3', 'of node 2']);
+});
+
 test('records that a peer sends twice count as stored, and are not appended again', (t) => {
   const { sender, receiver } = pair();
   for (let key = 0; key < 20; key++) sender.set(`key ${key}`, 'x'.repeat(key), key + 1);

@@ -15,7 +15,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'eviction-with-the-next-stamp',
     why: 'An eviction uses the stamp after that of the value, which may belong to another write.',
-    workload: 'lru',
+    test: 'test/keys/remover.test.ts',
     file: REMOVER,
     find: 'store.append(RecordKind.tombstone, counter, node,',
     replace: 'store.append(RecordKind.tombstone, counter + 1, node,',

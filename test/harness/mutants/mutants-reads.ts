@@ -10,7 +10,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'read-fails-between-steps',
     why: 'A replica that is logging the next step of a reconfiguration counts as failed, and is not asked again.',
-    workload: 'growth',
+    test: 'test/replicas/quorum-requests.sim.test.ts',
     file: 'dist/src/replicas/quorum-requests.js',
     find: "=== ErrorCode['wrong-epoch']",
     replace: '=== -1',
@@ -32,7 +32,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'repair-counts-when-refused',
     why: 'A replica that failed to store a read repair counts as holding the version.',
-    workload: 'full',
+    test: 'test/keys/reads.repair.sim.test.ts',
     file: QUORUM_REQUESTS,
     find: 'if ((frameFlags(view, start) & Flag.error) === 0) return request;',
     replace: 'if ((frameFlags(view, start) & Flag.error) === 0 || request.isRepairing) return request;',
@@ -48,7 +48,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: 'answer-of-an-older-epoch',
     why: 'A replica answers a read of another epoch, and the coordinator counts that answer.',
-    workload: 'moves',
+    test: 'test/replicas/quorum-requests.sim.test.ts',
     file: QUORUM_REQUESTS,
     find: 'if (frameEpoch(view, start) !== this.#options.sets.epoch)',
     replace: 'if (false)',

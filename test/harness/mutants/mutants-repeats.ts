@@ -23,7 +23,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'second-stamp-ignores-bound',
     why: 'A write that replicas have refused is stamped again above its bound.',
-    workload: 'late-copies',
+    test: 'test/keys/writes.once.sim.test.ts',
     file: 'dist/src/keys/writes.js',
     find: 'lamport.isBelow(terms.bound, store.found.counter)',
     replace: 'true',
@@ -39,7 +39,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'plain-writes-overlap',
     why: 'A plain write follows another at once, so that the retry of the first may hide the second.',
-    workload: 'late-copies',
+    test: 'test/client/call-order.test.ts',
     file: `${CLIENT}/order/call-order.js`,
     find: 'if (kind === Kind.plain || kind === Kind.alone)',
     replace: 'if (kind === Kind.alone)',
@@ -55,7 +55,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'serial-repeat-passes-follower',
     why: 'A repeated serial write takes effect after a later one of its client.',
-    workload: 'late-copies',
+    test: 'test/serial/apply.followers.test.ts',
     file: 'dist/src/serial/apply.js',
     find: 'remembered.hasFollowerOf(operation)',
     replace: 'false',

@@ -133,6 +133,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'ties-ignore-the-node',
     why: 'Stamps with equal counters are ordered by arrival instead of by node.',
+    test: 'test/storage/peer-record-appender.test.ts',
     file: 'dist/src/storage/index/key-directory.js',
     find: 'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode);',
     replace: 'const order = recordCounter(view, offset) - heldCounter;',

@@ -64,7 +64,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'expired-value-comes-back',
     why: 'A quorum read returns an expired value.',
-    workload: 'expiry',
+    test: 'test/keys/read-state.test.ts',
     file: 'dist/src/keys/read-state.js',
     find: '(this.expiresAtMs === 0 || this.expiresAtMs > wallMs)',
     replace: 'true',
@@ -88,7 +88,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'stamped-again-without-deadline',
     why: 'A write that is stamped again loses its expiry.',
-    workload: 'expiry',
+    test: 'test/keys/writes.once.sim.test.ts',
     file: 'dist/src/keys/writes.js',
     find: 'bytes, valueStart, valueLength, expiresAtMs); store.heldStamps.note(counter, self); // After',
     replace: 'bytes, valueStart, valueLength, 0); store.heldStamps.note(counter, self); // After',
@@ -96,7 +96,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'written-back-without-deadline',
     why: 'Read repair drops the expiry of a version that it stores locally.',
-    workload: 'expiry',
+    test: 'test/keys/reads.repair.sim.test.ts',
     file: 'dist/src/keys/reads.js',
     find: 'version.expiresAtMs = read.expiresAtMs;',
     replace: '',

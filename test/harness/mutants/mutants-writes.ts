@@ -33,6 +33,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'counts-across-stamps',
     why: 'A replica that refused a write counts as storing it once it acknowledges a later LSN.',
+    test: 'test/keys/writes.superseded.sim.test.ts',
     file: CONTESTED,
     find: 'write.lsn) & ~write.refusers(set);',
     replace: 'write.lsn);',
@@ -76,6 +77,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'restamp-keeps-order-no-more',
     why: 'A write that is stamped again overtakes a later one to the same key that waits behind it.',
+    test: 'test/keys/writes.once.sim.test.ts',
     file: CONTESTED,
     find: 'const at = writes.findLastIndex(',
     replace: 'const at = writes.findIndex(',
@@ -90,7 +92,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'deadline-ignored',
     why: 'A write that cannot be acknowledged waits for ever.',
-    workload: 'deaths',
+    test: 'test/replicas/write-queues.sim.test.ts',
     file: QUEUES,
     find: 'if (target === undefined || !isDue(deadline, queue.hash(slot)))',
     replace: 'if (true)',
@@ -105,7 +107,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'forwarder-overtakes-itself',
     why: 'A write is forwarded to another replica while an earlier one of its connection waits for the first.',
-    workload: 'pipelines',
+    test: 'test/requests/forwarder.order.sim.test.ts',
     file: 'dist/src/requests/forwarded-requests.js',
     find: 'const isSameRoute = earlier.member === member && earlier.repeat === undefined && (earlier.operation !== undefined) === isSerial;',
     replace: 'const isSameRoute = true;',
@@ -156,7 +158,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'acknowledges-behind-a-refused-run',
     why: 'A run of records after a refused run is acknowledged, which implicitly acknowledges both.',
-    workload: 'full',
+    test: 'test/replicas/incoming-stream.test.ts',
     file: INBOUND,
     find: 'if (streamId === this.#refusedStreamId) return;',
     replace: '',
