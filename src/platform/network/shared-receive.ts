@@ -61,6 +61,8 @@ export class SharedReceiveBuffer {
 /** The fallback for sockets without `onread` (TLS, or a Node.js that hides the handle): a new buffer per read. */
 export function receiveWithBufferPerRead(socket: Socket, sink: ReceiveSink): void {
   socket.on('data', (chunk: Buffer) => {
-    sink.receive(chunk, new DataView(chunk.buffer, chunk.byteOffset, chunk.length), 0, chunk.length);
+    const { buffer, byteOffset, length } = chunk;
+    // Handlers keep a `slice`, which of a Buffer is no copy. In some releases of Node.js, reads share their memory.
+    sink.receive(new Uint8Array(buffer, byteOffset, length), new DataView(buffer, byteOffset, length), 0, length);
   });
 }
