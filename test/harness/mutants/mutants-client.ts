@@ -95,7 +95,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'snapshot-misses-deletions',
     why: 'A long transaction takes a key that was deleted after its snapshot for one that was absent in it.',
-    workload: 'transactions',
+    test: 'test/collections/absence-history.test.ts',
     file: 'dist/src/collections/absence-history.js',
     find: 'putVersion(deleted, digest, version);',
     replace: '',

@@ -25,7 +25,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'outdated-copy-is-kept',
     why: 'A replica that was away holds two copies of a database that takes most of its memory.',
-    workload: 'full-memory',
+    test: 'test/serial/collections/stale-pages.sim.test.ts',
     file: 'dist/src/serial/collections/stale-pages.js',
     find: 'ahead.length >= majority',
     replace: 'false',
