@@ -27,6 +27,11 @@ test('tests take their random choices from the fixed seed', (t) => {
   );
 });
 
+test('a random array grows to the length that its property names', async (t) => {
+  const arrays = await fc.sample(fc.array(fc.nat(), { maxLength: 300 }), { numRuns: 50 });
+  t.true(arrays.some(({ length }) => length > 200));
+});
+
 test('no test skips itself silently: every skip is logged where CI can see it', (t) => {
   t.deepEqual(testFilesWith(/t\.pass\(.skip|test(\.serial)?\.skip\b/), []);
 });

@@ -2,4 +2,5 @@
 import * as fc from 'fast-check';
 import { SEED } from './seed.js';
 
-fc.configureGlobal({ seed: SEED });
+// By default an array has about ten items at most, whatever its `maxLength` says.
+fc.configureGlobal({ seed: SEED, defaultSizeToMaxWhenMaxSpecified: true });
