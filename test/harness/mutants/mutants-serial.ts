@@ -77,7 +77,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'adopted-version-without-its-id',
     why: 'A plain version that a round adopts is not remembered as an applied operation.',
-    workload: 'serial',
+    test: 'test/serial/proposer.test.ts',
     file: 'dist/src/serial/proposer.js',
     find: 'draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);',
     replace: ';',
