@@ -11,7 +11,7 @@ import { type MemdbPeer, startMemdb } from '../peers/memdb.js';
 import type { Peer } from '../peers/peer.js';
 import { tlsSettings } from '../peers/tls.js';
 import { startReplicatedValkey } from '../peers/valkey.js';
-import { closedLoop, inAlternation, type Side, WARM_SECONDS } from './rounds.js';
+import { closedLoop, inAlternation, type Side, WARM_SECONDS, warmInTurns } from './rounds.js';
 import { atLeast, rowOfRounds } from './row.js';
 import { counted, Traffic } from './traffic.js';
 
@@ -230,8 +230,8 @@ async function measureLoad(context: Context, load: string, stores: readonly Stor
     const generator = start(context.children, { ...common, ...shape, library, url, checkout });
     return { pids: peer.pids, generator };
   });
-  for (const [at, side] of sides.entries())
-    await closedLoop(side, 1, isMemdb(stores[at]) ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS));
+  const warmOfSides = stores.map((store) => (isMemdb(store) ? warmSeconds : Math.min(warmSeconds, WARM_SECONDS)));
+  await warmInTurns(sides, 1, warmOfSides);
   const results = await inAlternation(rounds, sides, (side, at) =>
     counted(stores[at].peer, () => closedLoop(side, 1, seconds)),
   );

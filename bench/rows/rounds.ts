@@ -63,6 +63,16 @@ export function joined(runs: readonly RunResult[]): RunResult {
   };
 }
 
+/**
+ * Loads each side for its `seconds`. The sides take turns of a second and end together, because a Node.js process that
+ * has rested is slower at first, which would favour the side that was warmed last.
+ */
+export async function warmInTurns(sides: readonly Side[], depth: number, seconds: readonly number[]): Promise<void> {
+  for (let left = Math.ceil(Math.max(...seconds)) - 1; left >= 0; left--)
+    for (const [at, side] of sides.entries())
+      if (seconds[at] > left) await closedLoop(side, depth, Math.min(1, seconds[at] - left));
+}
+
 /** Rounds in alternation, after a warm-up of each side. */
 export async function alternate(
   { options }: Context,
@@ -70,7 +80,11 @@ export async function alternate(
   depth: number,
   warmSeconds: number = options.warmSeconds ?? WARM_SECONDS,
 ): Promise<RunResult[][]> {
-  for (const side of sides) await closedLoop(side, depth, warmSeconds);
+  await warmInTurns(
+    sides,
+    depth,
+    sides.map(() => warmSeconds),
+  );
   return await inAlternation(options.rounds, sides, (side) => closedLoop(side, depth, options.seconds));
 }
 
