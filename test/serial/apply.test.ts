@@ -208,6 +208,14 @@ test('a late first attempt is not applied after the comparison of its retry has 
   );
 });
 
+test('a late first attempt is refused after the key has dropped the id of its applied retry', (t) => {
+  const { draft, swap } = keyOfSwaps();
+  t.is(swap(1, 'base', 'x', { isRepeat: true, isInChain: false }), 'applied');
+  t.is(swap(2, 'x', 'base', { isInChain: false }), 'applied');
+  draft.remembered.dropOldestIds(draft.head, 0, 0, 5);
+  t.is(swap(1, 'base', 'x', { isInChain: false }), 'forgotten');
+});
+
 test('a change that was proposed twice has the result of the proposal that was decided', (t) => {
   for (const decided of [0, 1]) {
     const operation = writeOf(Buffer.from('new'), { sequence: 7, sessionLow: 9, sessionHigh: -1 });

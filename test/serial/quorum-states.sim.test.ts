@@ -1,5 +1,6 @@
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
+import { pass, withClient } from '../client/support/client-stage.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import {
   keysBeside,
@@ -44,6 +45,19 @@ test('linearizable reads of an expiring non-Paxos key create no Paxos state, bef
   // So they are purged like any other.
   t.true(runUntilQuiet(world, () => metricSum(cluster, 'audit_purged_total') === 3 * KEYS.length, 150_000));
 });
+
+test('a serial read finds a serial key absent as soon as it has expired', (t) =>
+  withClient({}, async (db, cluster) => {
+    const serial = { consistency: 'serial' } as const;
+    for (const key of KEYS.slice(0, 5)) {
+      // The first write is an opening. Only a later state can be read without a round.
+      await db.set(key, 'first', serial);
+      await db.set(key, 'v', { ...serial, ttlMs: 300 });
+      t.is(await db.get(key, serial), 'v');
+      await pass(cluster, 300);
+      t.is(await db.get(key, serial), undefined);
+    }
+  }));
 
 test('once a serial read finds a value expired, no later one returns it, despite clock skew', (t) => {
   const { cluster, world, session } = running(2);

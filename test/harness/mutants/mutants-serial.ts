@@ -60,7 +60,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'plain-write-not-fenced',
     why: 'A replica that has promised, but accepted nothing, still stores plain writes.',
-    workload: 'serial',
+    test: 'test/storage/serial-states.test.ts',
     file: 'dist/src/storage/index/key-directory.js',
     find: 'if (isPaxosRecordKind(heldKind)) {',
     replace: 'if (isPaxosRecordKind(heldKind) && heldCounter !== 0) {',
@@ -109,7 +109,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'expired-value-answered',
     why: 'A serial read returns an expired value until it is deleted.',
-    workload: 'serial-expiry',
+    test: 'test/serial/quorum-states.sim.test.ts',
     file: STATES,
     find: 'state.expiresAtMs <= wallMs ? undefined : state',
     replace: 'false ? undefined : state',
@@ -125,7 +125,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-first-copy-applied-again',
     why: 'A key does not record that a retry was applied, so it later applies the delayed first attempt too.',
-    workload: 'serial-forgetting',
+    test: 'test/serial/apply.test.ts',
     file: APPLY,
     find: 'operation.isElsewhere ? SerialVerdict.repeated : SerialVerdict.applied',
     replace: 'SerialVerdict.applied',

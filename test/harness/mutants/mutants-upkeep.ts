@@ -56,7 +56,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'comparison-blind-to-stamps',
     why: 'Anti-entropy always finds the root hashes equal.',
-    workload: 'losses',
+    test: 'test/replicas/anti-entropy.sim.test.ts',
     file: 'dist/src/replicas/anti-entropy/peer-anti-entropy.js',
     find: 'const different = new Set(differing);',
     replace: 'const different = new Set(); differing = [];',
@@ -72,7 +72,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
     name: 'over-by-the-own-clock',
     why: 'A node expires and erases values by its own clock instead of the majority clock.',
-    workload: 'clocks',
+    test: 'test/cluster/majority-clock.test.ts',
     file: 'dist/src/cluster/links/majority-clock.js',
     find: 'return applyCorrection(this.#expiryCorrection, this.#own.wallMs());',
     replace: 'return this.#own.wallMs();',
