@@ -177,3 +177,22 @@ test("when one node's adds to a counter total 2^64, the error names that limit a
   t.is(counting.add('n2', VALUE_MAX, LEVEL.all).error, undefined, 'another node has sums of its own');
   t.is(counting.get('n3').number, VALUE_MAX);
 });
+
+test('no peer sees an add before its own node has synced it', (t) => {
+  const counting = new Counting(9);
+  const { behaviour } = counting.world.disk('n1');
+  t.is(counting.add('n1', 1n, LEVEL.all).error, undefined);
+  behaviour.isHung = true;
+  t.like(counting.add('n1', 10n).error, { code: 'timeout' });
+  for (const node of ['n2', 'n3']) t.is(counting.get(node, LEVEL.one).number, 1n);
+  behaviour.isHung = false;
+  counting.rest();
+  for (const node of ['n2', 'n3']) t.is(counting.get(node, LEVEL.one).number, 11n);
+});
+
+test('an add that times out while it waits for a replica has an unknown outcome, and counts', (t) => {
+  const counting = new Counting(10);
+  counting.world.disk('n3').behaviour.isHung = true;
+  t.like(counting.add('n1', 5n, LEVEL.all).error, { code: 'timeout', outcome: 'unknown' });
+  t.is(counting.get('n2').number, 5n);
+});

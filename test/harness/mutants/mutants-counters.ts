@@ -164,7 +164,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-entry-sent-early',
     why: 'A node replicates its counter entry before syncing it, and resumes from an older one after a power cut.',
-    workload: 'counters',
+    test: 'test/counters/adds.sim.test.ts',
     file: 'dist/src/replicas/outgoing-stream.js',
     find: 'if (this.#runSyncLsns[sent] > syncedLsn) break;',
     replace: '',
@@ -204,7 +204,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-overflow-wraps',
     why: 'A counter value that overflows 64 bits wraps around.',
-    workload: 'counters',
+    test: 'test/counters/adds.sim.test.ts',
     file: 'dist/src/counters/sum.js',
     find: 'return this.high >= -INT64_HIGH_WORD_LIMIT && this.high < INT64_HIGH_WORD_LIMIT;',
     replace: 'return true;',
@@ -228,7 +228,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-add-failed-too-late',
     why: 'An add that is already in the log is reported as not applied when it times out.',
-    workload: 'counters',
+    test: 'test/counters/adds.sim.test.ts',
     file: 'dist/src/counters/errors.js',
     find: "code: 'timeout', outcome: 'unknown',",
     replace: "code: 'timeout', outcome: 'not-applied',",

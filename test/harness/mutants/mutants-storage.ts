@@ -149,7 +149,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'pruning-takes-a-running-backup',
     why: 'Pruning removes the objects of a backup that has no manifest yet.',
-    workload: 'backup',
+    test: 'test/backup/back-up.sim.long.test.ts',
     file: PRUNE,
     find: 'id <= newest.id',
     replace: 'true',
@@ -165,7 +165,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'pruning-counts-a-whole-pause',
     why: 'The first backup after a long pause prunes all others.',
-    workload: 'backup',
+    test: 'test/backup/prune.sim.test.ts',
     file: PRUNE,
     find: 'Math.min(laterMs - atMs, keep.ageMs / 2)',
     replace: 'laterMs - atMs',
@@ -173,7 +173,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'pruning-comes-with-its-warning',
     why: 'The backup that finds keys lost prunes the restore point that has them.',
-    workload: 'backup',
+    test: 'test/backup/prune.sim.test.ts',
     file: PRUNE,
     find: '!spared.includes(id)',
     replace: 'true',
@@ -181,7 +181,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'damaged-object-stays-shared',
     why: 'A backup builds on an object that it has found changed.',
-    workload: 'backup',
+    test: 'test/backup/verify-shared.sim.test.ts',
     file: 'dist/src/backup/take/add-restore-point.js',
     find: '!unusable.has(object)',
     replace: 'presenceIn(objects)(partsOf(base).find((part) => part.object === object))',
@@ -189,7 +189,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'two-backups-take-one-id',
     why: 'A manifest is written without the condition that it is new.',
-    workload: 'backup',
+    test: 'test/backup/back-up.sim.long.test.ts',
     file: 'dist/src/backup/take/add-restore-point.js',
     find: 'await store.create(name, bytes)',
     replace: 'await store.write(name, bytes), true',
@@ -197,7 +197,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'dropped-backup-takes-what-is-shared',
     why: 'A backup that is overtaken after it has written its manifest removes all its objects.',
-    workload: 'backup',
+    test: 'test/backup/back-up.sim.long.test.ts',
     file: 'dist/src/backup/take/add-restore-point.js',
     find: 'prune(target, undefined, nowMs())',
     replace: 'removeAll(store, written)',
