@@ -294,6 +294,25 @@ test('a lease runs out while its machine is suspended, and a shorter suspension 
     t.deepEqual([await isHeldAfter(800), await isHeldAfter(800), await isHeldAfter(1010)], [true, true, false]);
   }));
 
+test('a lease counts from the request for its renewal, however late the reply and whatever the wall clock says', (t) =>
+  withClient({}, async (db, cluster) => {
+    const { world, names } = cluster;
+    const lock = await db.lock('a', { leaseMs: 10_000 });
+    await pass(cluster, 1000);
+    for (const name of names) world.pause(name);
+    const askedMs = world.nowMs;
+    const renewal = lock.renew();
+    await pass(cluster, 500);
+    for (const name of names) world.resume(name);
+    t.true(await renewal);
+    cutOff(cluster, 'client');
+    world.jumpWallClock('client', -60_000);
+    await pass(cluster, askedMs + 9900 - world.nowMs);
+    t.true(lock.isHeld());
+    await pass(cluster, 200);
+    t.false(lock.isHeld());
+  }));
+
 test('each period is claimed once, by schedulers whose clocks differ and by timers in any phase', (t) =>
   withClient({}, async (_db, cluster) => {
     const { world } = cluster;

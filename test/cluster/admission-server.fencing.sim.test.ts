@@ -54,3 +54,20 @@ test('a clone of a running node is never admitted, and does not get the original
   t.true(before.some(({ closed }) => !closed));
   t.deepEqual([...cluster.fatal.keys()], ['n4']);
 });
+
+test('a node does not count on a restarted member until a majority has admitted its new process', (t) => {
+  const world = new SimWorld(3);
+  const cluster = new SimCluster(world, { nodes: 5 });
+  cluster.start();
+  cluster.awaitReady();
+  const { membership } = cluster.node('n1');
+  const { uuid } = cluster.node('n2');
+  const isReachable = () => membership?.view().find((member) => member.uuid === uuid)?.reachable === true;
+  for (const name of ['n2', 'n3', 'n4', 'n5']) cluster.crash(name, { powerLoss: false });
+  t.true(world.runUntil(() => !isReachable(), world.nowMs + 5000));
+  cluster.start(['n2']);
+  t.false(world.runUntil(isReachable, world.nowMs + 5000));
+  t.true(membership?.links.some((link) => link?.peer?.identity === uuid));
+  cluster.start(['n3']);
+  t.true(world.runUntil(isReachable, world.nowMs + 10_000));
+});

@@ -294,3 +294,23 @@ test('an update of node details is gossiped as a rumor if requested, or else sen
   t.like(news[0].profile, { version: 2, epoch: 3, load: 50 });
   t.true(news.slice(1).some(({ uuid, profile }) => uuid === 'n1' && profile.version === 1));
 });
+
+test('a node passes a rumor on several times, more often in a larger cluster, and then no more', (t) => {
+  const timesToldAmong = (members: number): number => {
+    const { swim } = new LoneNode(Array.from({ length: members - 1 }, (_, index) => `n${index + 2}`));
+    swim.merge([startOf('n2', 2, 0)]);
+    const told = Array.from({ length: 100 }, () => swim.entriesFor('n3')).flat();
+    return told.filter(({ uuid, generation }) => uuid === 'n2' && generation === 2).length;
+  };
+  t.deepEqual([timesToldAmong(3), timesToldAmong(15)], [6, 12]);
+});
+
+test('a new node learns of all members from one exchange with its contact', (t) => {
+  const contact = new LoneNode(['n2', 'n3']);
+  contact.swim.receive('n4', { kind: 'exchange', members: [startOf('n4', 1, 0)] });
+  contact.take();
+  t.deepEqual(
+    contact.sent.map(({ to, message }) => [to, message.kind, message.members.map(({ uuid }) => uuid).sort()]),
+    [['n4', 'exchanged', ['n1', 'n2', 'n3', 'n4']]],
+  );
+});

@@ -31,7 +31,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'client-deadline-ignored',
     why: 'An operation never times out once it is sent.',
-    workload: 'client',
+    test: 'test/client/failures.test.ts',
     file: `${CLIENT}/dispatch/dispatcher.js`,
     find: 'if (nowMs >= call.deadlineAt) {',
     replace: 'if (!call.isSent && nowMs >= call.deadlineAt) {',
@@ -47,7 +47,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'client-ignores-slow-answer',
     why: 'The answer to a serial attempt is ignored once it was hedged.',
-    workload: 'hedges',
+    test: 'test/client/serial-write.test.ts',
     file: `${CLIENT}/retry/serial-write.js`,
     find: 'isOvertaken && !event.hasWritten',
     replace: 'isOvertaken',
@@ -79,7 +79,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'client-dial-time-stands-still',
     why: 'A client never lengthens its handshake timeout, and rejoins the back of the queue after each one.',
-    workload: 'reconnects',
+    test: 'test/client/connections.test.ts',
     file: `${CLIENT}/connection/handshake-timeouts.js`,
     find: 'Math.min(MAX_TIMEOUT_MS, 2 * this.timeoutFor(address))',
     replace: 'INITIAL_TIMEOUT_MS',
@@ -119,7 +119,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'transaction-repeats-unknown',
     why: 'The function runs again after a commit whose outcome is unknown.',
-    workload: 'transactions',
+    test: 'test/client/transaction.sim.test.ts',
     file: `${CLIENT}/databases/transaction-call.js`,
     find: 'run.commit()',
     replace: "run.commit().catch((error) => error.outcome !== 'unknown' && Promise.reject(error))",
@@ -135,7 +135,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-lease-from-reply',
     why: 'A lease counts from the reply to its renewal, which others may have seen long before.',
-    workload: 'locks',
+    test: 'test/client/locks.sim.test.ts',
     file: `${CLIENT}/locks/lease.js`,
     find: 'this.#fromMs = plan.nowMs;',
     replace: 'this.#fromMs = this.#host.ports.clock.monotonicMs();',
@@ -175,7 +175,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'lock-times-older-waiters',
     why: 'A node expects signs of life from the waiters of release 0.5.0.',
-    workload: 'locks',
+    test: 'test/server/locks/timed-line.test.ts',
     file: 'dist/src/server/locks/timed-line.js',
     find: 'place === 0 || tag !== undefined',
     replace: 'true',

@@ -23,7 +23,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'damage-is-served',
     why: 'A record passes verification whatever its checksum.',
-    workload: 'rot',
+    test: 'test/storage/counter-entries.test.ts',
     file: 'dist/src/storage/log/verify-record.js',
     find: 'return isValidRecordAt(segment.view, offset, segment.tail, segment.generation, offset);',
     replace: 'return true;',
@@ -31,7 +31,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'damaged-file-is-left',
     why: 'A damaged segment file is reported but not rewritten, so the next restart reads it.',
-    workload: 'rot',
+    test: 'test/storage/scrub.long.test.ts',
     file: 'dist/src/storage/compaction/compactor.js',
     find: 'segment.fileIsDamaged && atRest[index]',
     replace: 'false',
@@ -55,7 +55,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'backup-of-what-was-given-away',
     why: 'A backup includes log records of partitions that the node has dropped.',
-    workload: 'backup',
+    test: 'test/backup/dropped-partitions.sim.test.ts',
     file: 'dist/src/backup/contents/dropped-partitions.js',
     find: 'return lsn <= (this.#lsns.get(partition) ?? 0);',
     replace: 'return false;',
@@ -71,7 +71,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
   {
     name: 'restore-counts-nothing',
     why: 'A restore does not look for its keys at its end.',
-    workload: 'backup',
+    test: 'test/backup/restore-backup.spaces.sim.test.ts',
     file: 'dist/src/backup/restore/restore-writer.js',
     find: 'await this.#checkPartitioned(tally);',
     replace: '',

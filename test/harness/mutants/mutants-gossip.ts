@@ -86,6 +86,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'rumor-told-once',
     why: 'Each member forwards a rumor only once.',
+    test: 'test/cluster/swim.test.ts',
     file: RUMORS,
     find: 'const limit = retransmitLimit(liveMembers);',
     replace: 'const limit = 1;',
@@ -102,6 +103,7 @@ export const GOSSIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'contact-is-not-told-all',
     why: 'A contact sends a new node only its own record instead of the full member list.',
+    test: 'test/cluster/swim.test.ts',
     file: SWIM,
     find: 'return [this.self, ...this.#others.values()];',
     replace: 'return [this.self];',

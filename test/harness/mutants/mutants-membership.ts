@@ -42,6 +42,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'boot-nonce-ignored',
     why: 'Two processes with the same restart count are taken for one.',
+    test: 'test/cluster/admission-server.test.ts',
     file: 'dist/src/cluster/links/admission-server.js',
     find: 'if (bootNonce === held.bootNonce)',
     replace: 'if (true)',
@@ -58,6 +59,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'members-not-remembered',
     why: 'A starting node knows of the members only what its epoch and its seeds say.',
+    test: 'test/cluster/admission-server.restarts.sim.long.test.ts',
     file: 'dist/src/cluster/gossip/member-records.js',
     find: 'return [...this.#savedMembersByUuid.values()];',
     replace: 'return [];',
@@ -82,6 +84,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'stranger-counted-on',
     why: 'A link carries data although the process at its other end has not been admitted.',
+    test: 'test/cluster/admission-server.fencing.sim.test.ts',
     file: 'dist/src/cluster/gossip/member-links.js',
     find: '|| compareRuns(held, peer) !== 0)',
     replace: ')',

@@ -122,6 +122,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'session-token-ignored',
     why: "A client's session token does not advance the node's Lamport clock.",
+    test: 'test/model/lamport-clock.test.ts',
     file: 'dist/src/model/lamport-clock.js',
     find: 'this.observe(counter); return true;',
     replace: 'return true;',
@@ -129,6 +130,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
   {
     name: 'clock-lease-ignored',
     why: 'After a restart the Lamport clock resumes from the highest counter in the log instead of its lease.',
+    test: 'test/node/recovery.clock-lease.sim.test.ts',
     file: 'dist/src/node/recovery.js',
     find: 'start: Math.max(readClockLeaseBound(store), store.highestLamportCounter())',
     replace: 'start: store.highestLamportCounter()',
