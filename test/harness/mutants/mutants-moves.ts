@@ -133,7 +133,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge-while-a-partition-moves',
     why: 'Tombstones are purged without checking the new replicas of a pending reconfiguration.',
-    workload: 'moves',
+    test: 'test/replicas/purger.moves.sim.test.ts',
     file: PURGER,
     find: '&& sets.ofPartition(partition).nextMask === 0;',
     replace: ';',

@@ -18,7 +18,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
   {
     name: 'opening-over-a-newer-version',
     why: 'A replica accepts an opening although it holds a version newer than the one the opening builds on.',
-    workload: 'short-lived',
+    test: 'test/model/acceptor-rules.test.ts',
     file: RULES,
     find: 'return comparePlainVersions(state, base) <= 0;',
     replace: 'return true;',

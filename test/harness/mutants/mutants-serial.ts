@@ -189,7 +189,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'streamed-state-below-a-promise-dropped',
     why: 'A joining replica drops transferred state whose ballot is below its promise.',
-    workload: 'serial-moves',
+    test: 'test/storage/serial-states.test.ts',
     file: RULES,
     find: 'const isHigher = compareBallots(incoming.promised, state.promised) > 0;',
     replace:
@@ -206,7 +206,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'lagging-owner-not-settled',
     why: 'A replica whose promise blocks the state that the others accepted stays stale until the next write.',
-    workload: 'serial-detours',
+    test: 'test/serial/round-driver.sim.long.test.ts',
     file: 'dist/src/serial/serial-maintenance.js',
     find: 'of store.lagging.all()',
     replace: 'of []',
