@@ -15,7 +15,7 @@ export const OBSOLETE_REQUEST_MUTANTS: readonly Mutant[] = [
   {
     name: 'proposal-outlives-its-reasons',
     why: 'A removal proposed while the majority was down is decided unchanged after those nodes return.',
-    workload,
+    test: 'test/cluster/request-queue.sim.long.test.ts',
     file: 'dist/src/cluster/epochs/epochs.js',
     find: 'this.#proposer.propose(this.#current, compose);',
     replace: 'this.#proposer.propose(this.#current, () => next);',

@@ -11,7 +11,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purged-promise-forgotten',
     why: 'A purged key accepts a ballot below the purge watermark.',
-    workload: 'short-lived',
+    test: 'test/model/acceptor-rules.test.ts',
     file: RULES,
     find: 'promised.counter === 0 ? ballot.counter < watermark :',
     replace: 'promised.counter === 0 ? false :',
@@ -20,7 +20,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'ballot-continued-after-a-purge',
     why: 'A proposer continues in a ballot whose promises other replicas have purged.',
-    workload: 'short-lived',
+    test: 'test/model/acceptor-rules.test.ts',
     file: 'dist/src/serial/ballots.js',
     find: 'return acceptedCounter === 0 || (!isAlive && this.#mayBeForgotten(partition, counter, head, view, at));',
     replace: 'return false;',
@@ -124,7 +124,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'eviction-of-a-newer-serial-value',
     why: 'The round that evicts a serial key removes whatever value it finds.',
-    workload: 'allkeys-lru',
+    test: 'test/serial/serial-maintenance.sim.test.ts',
     file: 'dist/src/serial/serial-maintenance.js',
     find: 'change.reset(Condition.stamp,',
     replace: 'change.reset(Condition.none,',

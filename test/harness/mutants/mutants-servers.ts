@@ -8,7 +8,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'processes-placed-as-servers',
     why: 'Each process is placed as a separate server, so one machine holds two replicas of a partition.',
-    workload,
+    test: 'test/cluster/whole-servers.test.ts',
     file: 'dist/src/cluster/epochs/place-nodes.js',
     find: 'const servers = serversOf(nodes); const placement',
     replace: 'const servers = nodes.map((node) => [node]); const placement',
@@ -16,7 +16,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'every-process-votes',
     why: 'Each process has a vote: when the largest server is dead, the others cannot remove it.',
-    workload,
+    test: 'test/cluster/whole-servers.test.ts',
     file: 'dist/src/model/majority.js',
     find: '.map(([first]) => first)',
     replace: '.flat()',
