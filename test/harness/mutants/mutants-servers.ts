@@ -32,7 +32,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: 'filled-while-it-is-erased',
     why: 'A partition is reassigned to a node that is still erasing it, and the doomed data counts as held.',
-    workload,
+    test: 'test/cluster/partition-receiver.test.ts',
     file: 'dist/src/cluster/rebalance/partition-releaser.js',
     find: '&& !this.#regainsDroppingPartition(next)',
     replace: '',
