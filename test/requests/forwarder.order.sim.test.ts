@@ -47,6 +47,29 @@ test('a write is not forwarded to a second replica while an earlier write of its
   t.deepEqual([...cluster.fatal], []);
 });
 
+test('a forwarded read sees the write before it on its connection, though a majority of replicas gets that late', (t) => {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, { nodes: 4 });
+  cluster.start();
+  cluster.awaitReady();
+  const session = new SimSession(cluster);
+  const [key, first] = keyOfOthers(cluster, 'n1');
+  session.set('n1', key, 'before', LEVEL.all);
+  // The coordinator syncs slowly and holds its streams back, so the two others could answer a read by themselves.
+  Object.assign(world.disk(first).behaviour, { syncMsMin: 300, syncMsMax: 300 });
+  for (const stream of cluster.node(first).replication?.streams ?? []) {
+    if (stream === undefined) continue;
+    stream.flush = () => {};
+    world.at(world.nowMs + 250, () => Reflect.deleteProperty(stream, 'flush'));
+  }
+  const connection = session.to('n1');
+  const answers: (string | undefined)[] = [];
+  connection.set(key, 'own', LEVEL.quorum, ({ error }) => answers.push(error?.outcome ?? 'acknowledged'));
+  connection.get(key, LEVEL.quorum, ({ value }) => answers.push(value));
+  world.runUntil(() => answers.length === 2, world.nowMs + 10_000);
+  t.deepEqual(answers, ['acknowledged', 'own']);
+});
+
 /** A key of which the node is not a replica, followed by the names of its replicas in preference order. */
 function keyOfOthers(cluster: SimCluster, name: string, except?: string): [string, ...string[]] {
   const { replication, number } = cluster.node(name);

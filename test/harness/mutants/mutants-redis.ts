@@ -8,7 +8,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'promises-stay-behind',
     why: 'A partition moves without the Paxos promises of its replicas.',
-    workload: 'redis-moves',
+    test: 'test/storage/serial-states.test.ts',
     file: 'dist/src/storage/index/serial-intake.js',
     find: 'const held = this.#readLocalState(namespace, hash, key);',
     replace:
@@ -33,7 +33,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'read-passes-a-forwarded-write',
     why: 'A quorum read is forwarded behind an earlier write of its connection, without waiting for it.',
-    workload: 'redis-moves',
+    test: 'test/requests/forwarder.order.sim.test.ts',
     file: 'dist/src/requests/forwarded-requests.js',
     find: '!(isSameRoute && (isWrite || isSerial))',
     replace: '!isSameRoute',
@@ -114,7 +114,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'readonly-weakens-deletions',
     why: 'After READONLY, DEL asks one replica whether the key exists.',
-    workload: 'redis-cuts',
+    test: 'test/redis/connection-state.read-only.test.ts',
     file: 'dist/src/redis/dispatch/key-plans.js',
     find: 'isLookup && context.mayBeStale',
     replace: 'context.mayBeStale',

@@ -138,7 +138,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-reads-a-key-twice-at-once',
     why: 'Watch steps run concurrently and answer any waiting watcher, so an older read may be delivered last.',
-    workload: 'watch-cuts',
+    test: 'test/watch/watch-loop.test.ts',
     file: LOOP,
     find: 'if (this.#isStepping) return;',
     replace: '',
@@ -157,7 +157,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
   {
     name: 'watch-shares-pages-of-other-prefixes',
     why: 'A watcher is served from pages that were requested before it came, and without its prefix.',
-    workload: 'watch',
+    test: 'test/watch/watch-loop.test.ts',
     file: LOOP,
     find: ' && prefixes.has(watcher.prefix)',
     replace: '',
