@@ -162,7 +162,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'push-before-the-interest-is-missed',
     why: "A waiter does not try again once the other nodes know of its node's interest.",
-    workload: 'wake-ups',
+    test: 'test/redis/blocking/blocked-clients.slow-links.sim.test.ts',
     file: BLOCKED,
     find: 'broker.whenKnown(() => key.onGap());',
     replace: '',
@@ -216,7 +216,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'subscription-confirmed-early',
     why: 'A subscription is confirmed before the other nodes know of it.',
-    workload: 'wake-ups',
+    test: 'test/redis/subscriptions.sim.test.ts',
     file: BROKER,
     find: 'this.#waiting.filter(({ change }) => change <= known);',
     replace: 'this.#waiting.slice();',
