@@ -69,7 +69,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'new-proposer-wakes-no-database',
     why: 'The readers of an atomic database sleep on when a new proposer decides the entry of a lost one.',
-    workload: 'wake-ups',
+    test: 'test/redis/blocking/blocked-clients.lost-proposer.sim.test.ts',
     file: 'dist/src/redis/blocking/blocked-clients.js',
     find: '[stored, prefix]',
     replace: '[stored]',

@@ -42,6 +42,7 @@ const OF_WAITERS: readonly Mutant[] = [
   {
     name: 'empty-keys-are-tried',
     why: 'Each pop on many keys takes a round for each of them.',
+    test: 'test/redis/blocking/blocked-client.sim.test.ts',
     file: CLIENT,
     find: "tries === 'unless-empty' && key.isEmpty",
     replace: 'false',
