@@ -27,6 +27,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
   {
     name: 'proposer-does-not-pull',
     why: 'A proposer runs commands on a root that another acceptor has reported, and whose pages it lacks.',
+    test: 'test/serial/collections/page-pulls.proposer.sim.test.ts',
     file: PULLS,
     find: 'if (hasRoot !== true || this.#options.store.pages.hasAllPagesOfRoot(value))',
     replace: 'if (true)',
@@ -115,6 +116,7 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
   {
     name: 'reply-goes-with-the-last-element',
     why: 'A deleted key keeps no root, so the retry of the pop that emptied it has no reply.',
+    test: 'test/serial/collections/collection-draft.retries.sim.test.ts',
     file: 'dist/src/serial/collections/collection-draft.js',
     find: 'head.hasRoot = collection !== undefined || replies.length !== 0;',
     replace: 'head.hasRoot = collection !== undefined;',

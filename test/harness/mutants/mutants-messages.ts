@@ -39,7 +39,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'messages-before-link-are-forgiven',
     why: 'What a restarted node published before its link came up closes no subscriber.',
-    workload: 'restarts',
+    test: 'test/messages/broker.stops.sim.test.ts',
     file: BROKER,
     find: 'isOnlyThisRun ? inThisRun : inAnyRun',
     replace: 'isOnlyThisRun ? 0 : inAnyRun',
@@ -47,7 +47,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'gossiped-stop-is-forgiven',
     why: 'A stop that is known only from gossip counts as if its last messages had arrived.',
-    workload: 'restarts',
+    test: 'test/messages/broker.stops.sim.test.ts',
     file: BROKER,
     find: 'this.#reportPossibleMessageLoss(true); this.#finishedRuns.set(uuid, generation);',
     replace: 'this.#finishedRuns.set(uuid, generation);',
