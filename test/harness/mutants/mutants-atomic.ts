@@ -54,6 +54,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'only-a-new-stream-wakes',
     why: 'XADD wakes readers only when it creates the stream.',
+    test: 'test/redis/blocking/blocked-clients.streams.sim.test.ts',
     file: DATABASE,
     find: "if (waitersOf(type) === 'read') return true;",
     replace: "if (waitersOf(type) === 'read') return isNew;",
