@@ -52,3 +52,18 @@ test('a watch from now that begins amid a deletion does not hold up its next ste
     t.is(await db.counter('visits').get(), 0n);
     await watch.return();
   }));
+
+test('the deletion of a counter does not wait for a replica whose disk hangs', (t) =>
+  withClient({ hasOneOrder: true }, async (db, cluster) => {
+    const { world } = cluster;
+    const counter = db.counter('visits');
+    await counter.add(1n);
+    const proposer = await proposerOf(db, cluster, 'key');
+    world.disk(cluster.names.find((name) => name !== proposer) ?? t.fail()).behaviour.isHung = true;
+    await counter.add(1n, { consistency: 'quorum' });
+    await pass(cluster, 5000);
+    const begunMs = world.nowMs;
+    await counter.delete();
+    t.true(world.nowMs - begunMs < 100, `${world.nowMs - begunMs} ms`);
+    t.is(await counter.get(), 0n);
+  }));

@@ -108,7 +108,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'counter-deletion-awaits-hung-disk',
     why: 'The deletion of a counter waits for a replica whose disk hangs.',
-    workload: 'every-call',
+    test: 'test/client/counter.deletion.sim.test.ts',
     file: 'dist/src/counters/reads.js',
     find: '|| this.#halfFails(member)',
     replace: '',
@@ -116,7 +116,7 @@ export const APPLICATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'hung-disk-coordinates-at-one',
     why: 'A node whose disk hangs keeps the requests at consistency one.',
-    workload: 'every-call',
+    test: 'test/replicas/reach.sim.test.ts',
     file: 'dist/src/replicas/reach.js',
     find: '|| health.isDiskStalled(self)) && this.needsRelay(set)',
     replace: ') && this.needsRelay(set)',
