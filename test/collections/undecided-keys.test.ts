@@ -16,3 +16,18 @@ test('new open keys take no absence for decided until they have seen a whole rou
   keys.onProposed();
   t.false(isUndecided(8));
 });
+
+test('the absence of a key is undecided only while the round that has deleted it is in flight', (t) => {
+  const keys = new UndecidedKeys();
+  const isUndecided = (name: string) => {
+    keys.beginRead(7);
+    keys.onRead(name, Entry.absent());
+    return keys.endRead();
+  };
+  keys.onProposed();
+  keys.onDeleted('deleted');
+  keys.onProposed();
+  t.deepEqual([isUndecided('deleted'), isUndecided('never written')], [true, false]);
+  keys.onProposed();
+  t.false(isUndecided('deleted'));
+});

@@ -24,7 +24,7 @@ export const BUCKET_MUTANTS: readonly Mutant[] = [
   {
     name: 'new-open-keys-count-as-decided',
     why: 'A read without a round sees the deletions of a round that has emptied the database and written it again.',
-    workload: 'tiny-databases',
+    test: 'test/collections/undecided-keys.test.ts',
     file: 'dist/src/collections/undecided-keys.js',
     find: '#areAllChanged = true; #wereAllChanged = true;',
     replace: '#areAllChanged = false; #wereAllChanged = false;',
@@ -41,7 +41,7 @@ export const BUCKET_MUTANTS: readonly Mutant[] = [
   {
     name: 'read-misses-a-deletion',
     why: 'A read finds a key absent that only the round in flight has deleted.',
-    workload: 'roundless-reads',
+    test: 'test/collections/undecided-keys.test.ts',
     file: 'dist/src/collections/undecided-keys.js',
     find: 'this.#lastDeleted.has(name)',
     replace: 'false',

@@ -6,6 +6,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-repeats-unknown-write',
     why: 'A follower sends a write of unknown outcome again, under a new id.',
+    test: 'test/migrate/target/settled-relay.test.ts',
     file: 'dist/src/migrate/target/settled-relay.js',
     find: 'if (id === undefined)',
     replace: 'if (true)',
@@ -34,6 +35,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-overlooks-its-stall',
     why: 'A follower that has stalled does not copy the keys anew that have expired meanwhile.',
+    test: 'test/migrate/follow/deadlines.test.ts',
     file: `${FOLDER}/deadlines.js`,
     find: 'storedMs <= limitMs',
     replace: 'false',
@@ -55,6 +57,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-trusts-moved-elements',
     why: 'An element that was moved out of a stale list is taken to be the right one.',
+    test: 'test/migrate/follow/target.test.ts',
     file: `${FOLDER}/target.js`,
     find: 'written.length + read.length > 1',
     replace: 'false',
@@ -62,6 +65,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-trusts-a-restarted-source',
     why: 'A source that has restarted empty is copied anew, which removes the last copy of its keys.',
+    test: 'test/migrate/follow/lost-source.test.ts',
     file: `${FOLDER}/lost-source.js`,
     find: '2 * missing <= sample.length',
     replace: 'true',
@@ -69,6 +73,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'follower-forgets-a-write-during-its-read',
     why: 'A notification that comes while its key is being read is dropped.',
+    test: 'test/migrate/follow/scan-follower.test.ts',
     file: `${FOLDER}/scan-follower.js`,
     find: 'return size - absent.size;',
     replace: 'for (const id of batch) this.#subscription.changed.delete(id); return size - absent.size;',
