@@ -20,7 +20,7 @@ export const WORST_DAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'door-admits-everything',
     why: 'A node begins all that its clients have sent.',
-    workload: 'bursts',
+    test: 'test/redis/admission.sim.test.ts',
     file: 'dist/src/redis/admission/admission.js',
     find: 'const WORK_BYTES = 2 * MiB;',
     replace: 'const WORK_BYTES = 2000 * MiB;',
