@@ -44,7 +44,7 @@ export const WORST_DAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'answering-counts-as-fit',
     why: 'A node keeps its keys although it reaches no majority.',
-    workload: 'half-failures',
+    test: 'test/cluster/health.sim.test.ts',
     file: 'dist/src/cluster/health/health.js',
     find: 'peer.report = report;',
     replace: '',
