@@ -149,6 +149,18 @@ test('a job counts the same bytes in every state, keeps its space alive, and end
   t.deepEqual([space.one('memdb.drop'), space.root], [1, undefined]);
 });
 
+test('a commit that fails leaves no job, although other writes of its round are stored', (t) => {
+  const space = new SpaceRounds();
+  const failing = commit(enqueue('taken back'), ['memdb.add', 'n', 0, 1, 1]);
+  const replies = space.run(commit(enqueue('before')), failing, commit(enqueue('after')));
+  t.deepEqual(
+    replies.map((reply) => reply.startsWith('OK')),
+    [true, false, true],
+  );
+  t.deepEqual(countsOf(space), [2, 0, 0, 0]);
+  t.deepEqual(dataOf(take(space)), ['before', 'after']);
+});
+
 test('jobs leave no change and break no guard', (t) => {
   const space = new SpaceRounds();
   space.one('set', 'k', 'v');

@@ -5,7 +5,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     name: 'job-outlasts-failed-commit',
     why: 'A commit that is taken back leaves its jobs.',
-    workload: 'jobs-recovery',
+    test: 'test/collections/spaces/space-jobs.test.ts',
     file: 'dist/src/collections/spaces/space-jobs.js',
     find: 'undo.add(_a.#takeBack, this, top, state, undefined); this.#state = { queues: isEmpty',
     replace: 'this.#state = { queues: isEmpty',
