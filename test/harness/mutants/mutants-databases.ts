@@ -36,7 +36,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'spreading-crosses-zones',
     why: 'A database is handed over a long link, away from the zone that writes it.',
-    workload: 'spreading',
+    test: 'test/serial/spreading/spreader.zones.sim.test.ts',
     file: 'dist/src/serial/spreading/spreader.js',
     find: ' && links[member]?.isLong !== true',
     replace: '',

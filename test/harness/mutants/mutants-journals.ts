@@ -65,6 +65,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'frame-goes-on-after-watch',
     why: 'A later transaction of a frame writes a key under the version that WATCH has just read.',
+    test: 'test/redis/frame-lane.sim.test.ts',
     file: EXECUTOR,
     find: 'keys.hasShownNewVersion ||',
     replace: '',
@@ -79,6 +80,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'frame-runs-again',
     why: 'The transactions of a frame that has timed out are sent again.',
+    test: 'test/redis/frame-lane.sim.test.ts',
     file: 'dist/src/redis/endpoint/frame-lane.js',
     find: 'source.onFrameFailed(outcome);',
     replace: ';',
