@@ -39,7 +39,7 @@ async function wrongElements(seed: number): Promise<{ readonly wrong: string[]; 
     });
     await Promise.all(Array.from({ length: 2 * WORKERS }, (_, at) => push(at % 2, at)));
     await pass(3000);
-    const retries = clients[0].stats.operations + clients[1].stats.operations - ends.length;
+    const retries = clients[0].stats.repeats + clients[1].stats.repeats;
     const verdicts: string[] = [];
     for (const [, error, client] of ends) {
       const id = error?.outcome === 'unknown' ? error.operationId : undefined;
