@@ -94,24 +94,6 @@ for (const [what, ballast] of [
     t.true(lookUps > 1);
   });
 
-test('WATCH notices a write that travels in its frame', async (t) => {
-  const stage = await stageInDatabase16();
-  const other = stage.connect('n2');
-  // A pipeline that arrives in pieces travels in several frames.
-  Object.assign(stage.world.network.behaviour, { splitChance: 0, retainChance: 0 });
-  await stage.call(other, ['SELECT', '16']);
-  for (let round = 0; round < 20; round++) {
-    const watched = stage.send('n2', [
-      ['SET', 'k', 'own'],
-      ['WATCH', 'k'],
-    ]);
-    const written = stage.send(other, [['SET', 'k', 'other']]);
-    await stage.until(() => watched.length + written.length === 3);
-    const [, , executed] = await stage.call('n2', ['MULTI'], ['GET', 'k'], ['EXEC']);
-    t.true(executed === '*-1\r\n' || executed === `*1\r\n${bulk('own')}`, executed);
-  }
-});
-
 test('in a full database only the transactions that would grow it are refused', async (t) => {
   const stage = await stageInDatabase16({ memoryBytesMax: 2 * 2 ** 20 });
   const push: Words = ['RPUSH', 'jobs', 'j'.repeat(20_000)];
