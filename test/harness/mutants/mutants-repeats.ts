@@ -167,7 +167,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'burst-makes-neighbours-forgotten',
     why: 'A key drops the oldest ids of any client when a burst fills its list.',
-    test: 'test/serial/id-retention.sim.test.ts',
+    test: 'test/serial/id-retention.test.ts',
     file: 'dist/src/serial/id-retention.js',
     find: 'remembered.count > most',
     replace: 'false',
