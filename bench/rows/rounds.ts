@@ -64,8 +64,8 @@ export function joined(runs: readonly RunResult[]): RunResult {
 }
 
 /**
- * Loads each side for its `seconds`. The sides take turns of a second and end together, because a Node.js process that
- * has rested is slower at first, which would favour the side that was warmed last.
+ * Loads each side for its `seconds`. The sides take turns of a second and end together, so that none has rested for
+ * much longer than the others when the rounds begin.
  */
 export async function warmInTurns(sides: readonly Side[], depth: number, seconds: readonly number[]): Promise<void> {
   for (let left = Math.ceil(Math.max(...seconds)) - 1; left >= 0; left--)
