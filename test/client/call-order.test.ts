@@ -209,3 +209,17 @@ test('a call that comes back waits for a read that has followed it past a strand
   order.comeBack(read);
   t.is(order.admit(add, link), link);
 });
+
+test('a refused write must not be sent again once a later write to its key may have taken effect', (t) => {
+  for (const mayHaveWritten of [false, true]) {
+    const [order, link] = [new CallOrder(), { isReady: true, isAvoided: false }];
+    const [refused, later] = [Kind.serial, Kind.serial].map((kind) => new OrderedCall(kind));
+    for (const call of [refused, later]) {
+      order.enter(call, Domain.key, 1, call.kind);
+      order.depart(call, link, false);
+    }
+    order.comeBack(refused);
+    order.end(later, mayHaveWritten);
+    t.is(refused.isPassed, mayHaveWritten);
+  }
+});

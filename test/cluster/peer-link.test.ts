@@ -1,5 +1,14 @@
-import { FRAME_HEADER_BYTES, Opcode, parseUuid, Role, VALUE_BYTES_HARD_MAX, writeFrameHeader } from '@memdb/protocol';
+import {
+  FRAME_HEADER_BYTES,
+  Opcode,
+  parseUuid,
+  Role,
+  VALUE_BYTES_HARD_MAX,
+  writeCounter,
+  writeFrameHeader,
+} from '@memdb/protocol';
 import test from 'ava';
+import { MajorityClock } from '../../src/cluster/links/majority-clock.js';
 import { PeerLink } from '../../src/cluster/links/peer-link.js';
 import { LamportClock } from '../../src/model/lamport-clock.js';
 import { STREAM_WINDOW_BYTES } from '../../src/model/limits.js';
@@ -125,4 +134,18 @@ test('once a peer is refused, none of its frames is handled, not even one that h
   link.onData(bytes, viewOf(bytes), 0, bytes.length);
   t.is(frames, 2);
   t.true(connection.isDestroyed);
+});
+
+test('a late answer with the time does not make the own clock look fast', (t) => {
+  const { link } = stuck();
+  const ping = link.ping();
+  // The peer has read its clock at once, and its answer takes four seconds.
+  const [peerMs, heardMs] = [1_800_000_000_000, link.unansweredPingSinceMs + 4000];
+  const reply = viewOf(new Uint8Array(8));
+  writeCounter(reply, 0, peerMs);
+  link.onPingReply(ping, reply, 0, 8, heardMs);
+  const clock = new MajorityClock({ wallMs: () => peerMs + 4000, monotonicMs: () => heardMs });
+  const reading = link.clock ?? t.fail();
+  clock.update([reading, reading], heardMs);
+  t.is(clock.wallMs(), peerMs + 4000);
 });

@@ -1,7 +1,8 @@
-import { keyHash, type ReplicaPage, type ScanEntry, ScanReach, scanPosition } from '@memdb/protocol';
+import { BodyWriter, keyHash, type ReplicaPage, type ScanEntry, ScanReach, scanPosition } from '@memdb/protocol';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { type MergedPageEnd, mergePages } from '../../src/keys/merge-pages.js';
+import { appendScannedRecord } from '../../src/model/scanned-counter.js';
 
 const SEED = 7;
 
@@ -115,4 +116,21 @@ test('in merged scan pages a Paxos version beats any non-Paxos one, unless it is
   t.is(found(page([entry(false, false, 90)]), page([entry(true, true, 3)])), 1, 'written after the purge');
   t.is(found(page([entry(true, true, 3)]), page([entry(false, true, 4)])), 1);
   t.is(found(page([entry(false, true, 3)]), page([])), 1);
+});
+
+test('a counter that a stale replica still has is omitted if another replica has its removal', (t) => {
+  const page = (counter: number, counts: boolean): ReplicaPage => {
+    const records = new BodyWriter();
+    appendScannedRecord(records, 1, 5, { counter, node: 1 }, counts);
+    const none = { counter: 0, node: 0 };
+    const entry = { key: Buffer.from('c'), absent: !counts, serial: false, stamp: none, records: records.finish() };
+    return { reach: ScanReach.end, position: 0, floor: none, entries: [entry] };
+  };
+  const found = (...pages: ReplicaPage[]): number => {
+    let counters = 0;
+    mergePages(pages, SEED, () => counters++);
+    return counters;
+  };
+  t.is(found(page(10, true), page(10, false)), 0);
+  t.is(found(page(11, true), page(10, false)), 1, 'added to after the deletion');
 });

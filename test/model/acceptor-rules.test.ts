@@ -5,6 +5,7 @@ import {
   acceptProposal,
   acceptStateFromRepair,
   canAcceptOpening,
+  mergeTransferredPaxosState,
   outranks,
   promiseBallot,
 } from '../../src/model/acceptor-rules.js';
@@ -128,4 +129,13 @@ test('tombstones are purged up to the lowest limit of any replica, once digests 
   const bounded = new PurgeRound(0, 80, NO_WATERMARK, 4);
   t.is(bounded.onReplies([reply, { ...reply, forgotten: 5 }, reply]), 'agreed');
   t.deepEqual([bounded.request.forgettable, bounded.agreedWatermark.serial?.forgotten], [4, 4]);
+});
+
+test("a state that moves to a new replica is kept below that replica's promise, and is no vote there", (t) => {
+  const promised = { ...FRESH_SERIAL_STATE, promised: ballot(40) };
+  t.deepEqual(mergeTransferredPaxosState(promised, firm(30), true), {
+    ...firm(30),
+    isVote: false,
+    promised: ballot(40),
+  });
 });

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { LocalClient } from '../../src/server/local-client.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 
 /** The proposer of database 16 is n1. */
@@ -50,4 +51,35 @@ test('WATCH notices the write of another connection that has gathered in the sam
     const [, , executed] = await stage.call(watcher, ['MULTI'], ['GET', 'k'], ['EXEC']);
     t.true(executed === '*-1\r\n' || executed === '*1\r\n$3\r\nown\r\n', executed);
   }
+});
+
+test.serial('each command gets its own reply although a later frame is answered first', async (t) => {
+  const stage = await stageInDatabase16();
+  const { world } = stage;
+  await stage.call('n2', ['SELECT', '16']);
+  world.network.link('n1', 'n2').detour(10);
+  const { execute } = LocalClient.prototype;
+  t.teardown(() => Object.assign(LocalClient.prototype, { execute }));
+  let answers = 0;
+  let late: (() => void) | undefined;
+  LocalClient.prototype.execute = function (key, commands, isWrite, decode, { resolve, reject }) {
+    const swap: typeof resolve = (replies) => {
+      // By the fifth frame the connection uses batons.
+      if (++answers === 5) late = resolve.bind(undefined, structuredClone(replies));
+      else resolve(replies);
+      if (answers === 6) late?.();
+    };
+    Reflect.apply(execute, this, [key, commands, isWrite, decode, { resolve: swap, reject }]);
+  };
+  const sent: (string | undefined)[][] = [];
+  while (sent.length < 30) {
+    sent.push(stage.send('n2', [['INCR', 'count']]));
+    await world.play(world.nowMs + 2.5);
+  }
+  await stage.until(() => sent.flat().length === sent.length);
+  t.true(answers > 6);
+  t.deepEqual(
+    sent.flat(),
+    sent.map((_, at) => `:${at + 1}\r\n`),
+  );
 });

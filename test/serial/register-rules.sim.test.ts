@@ -1,6 +1,7 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
-import { clientAt, pass, withClient } from '../client/support/client-stage.js';
+import { DELETION_MS_MAX } from '../../src/model/counter-register.js';
+import { clientAt, failureOf, pass, withClient } from '../client/support/client-stage.js';
 import { addPlainly } from '../counters/plain-add.js';
 import type { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 
@@ -101,4 +102,28 @@ test('a coordinator that wakes after another node has ended its deletion spares 
       outcomes.add(`${before} ${await other.counter('c').get()}`);
     });
   t.deepEqual([...outcomes].sort(), ['112 0', '7 7']);
+});
+
+test('a node that ends a stalled deletion just after deletions of its own spares the later plain adds', async (t) => {
+  const outcomes = new Set<string>();
+  for (let afterMs = 0; afterMs < 12; afterMs++)
+    await withClient({}, async (_db, cluster) => {
+      const [deleter, ...others] = await clientsAtEach(cluster);
+      const counter = others[0].counter('c');
+      await mixed(others[0], 'c');
+      const deletion = failureOf(deleter.counter('c').delete({ timeoutMs: 500 }));
+      await pass(cluster, afterMs);
+      cluster.crash('n1');
+      await deletion;
+      const left = await counter.get();
+      await addPlainly(counter, 7n);
+      await pass(cluster, DELETION_MS_MAX);
+      // A node reuses the objects of its reads, and these deletions leave a recent time in them.
+      const own = others.flatMap((db, node) => [1, 2, 3].map((at) => db.counter(`own ${node} ${at}`)));
+      await Promise.all(own.map((one) => addPlainly(one, 1n).then(() => one.delete())));
+      await counter.add(1n);
+      await pass(cluster, 500);
+      outcomes.add(`${left} ${await counter.get()}`);
+    });
+  t.deepEqual([...outcomes].sort(), ['0 8', '105 113']);
 });

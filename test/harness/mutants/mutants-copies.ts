@@ -23,7 +23,7 @@ export const COPY_MUTANTS: readonly Mutant[] = [
   {
     name: 'repeated-copy-adds-again',
     why: 'A repeated run adds the sum of a counter without regard to what the counter has.',
-    workload: 'copies',
+    test: 'test/migrate/target/counter-writer.sim.test.ts',
     file: `${TARGET}/counter-writer.js`,
     find: 'from: held.get(atMs) ?? 0n',
     replace: 'from: 0n',

@@ -132,7 +132,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'entry-goes-on-from-purged-removal',
     why: 'An add goes on from the sums of a removal that a purge is erasing.',
-    workload: 'ending-counters',
+    test: 'test/replicas/purger.races.sim.test.ts',
     file: 'dist/src/counters/adds.js',
     find: '=== expiresAtMs && !mayBePurged',
     replace: '=== expiresAtMs',
@@ -148,7 +148,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
   {
     name: 'scan-lists-deleted-counter',
     why: 'A scan lists a counter that one stale replica still has.',
-    workload: 'ending-counters',
+    test: 'test/keys/merge-pages.test.ts',
     file: 'dist/src/keys/merge-pages.js',
     find: 'includesUncertain || isCounterAlive',
     replace: 'true || isCounterAlive',

@@ -52,7 +52,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'frozen-node-knows-no-hold-down',
     why: 'A first replica takes a busy database back after each of its freezes.',
-    workload: 'spreading',
+    test: 'test/serial/spreading/spreader.sim.test.ts',
     file: 'dist/src/cluster/health/health.js',
     find: 'pausedMs > THRESHOLDS.unresponsiveAfterMs',
     replace: 'false',
@@ -60,7 +60,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'woken-heir-bids',
     why: 'An heir wakes from a freeze, and bids for a database that its holder has taken back.',
-    workload: 'spreading',
+    test: 'test/serial/spreading/spreader.sim.test.ts',
     file: 'dist/src/cluster/health/health.js',
     find: 'this.clock.unreadMs(this.#options.turn.nowMs)',
     replace: '0',

@@ -7,7 +7,7 @@ export const EVENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'missed-round-closes-nobody',
     why: 'A subscriber stays connected although the events of a round are lost.',
-    workload: 'notifications',
+    test: 'test/redis/subscriptions.sim.test.ts',
     file: `${EVENTS}/atomic-feed.js`,
     find: "this.#report('missed')",
     replace: 'undefined',
@@ -15,7 +15,7 @@ export const EVENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'events-before-the-decision',
     why: 'The events of a proposal that was given up count as decided.',
-    workload: 'notifications',
+    test: 'test/redis/subscriptions.sim.test.ts',
     file: 'dist/src/serial/collections/collection-machine.js',
     find: 'encodeRoundEvents(effects.events, isDecided)',
     replace: 'encodeRoundEvents(effects.events, true)',
@@ -31,7 +31,7 @@ export const EVENT_MUTANTS: readonly Mutant[] = [
   {
     name: 'cached-value-never-expires',
     why: 'A tracking client is not told when a plain value expires.',
-    workload: 'tracking',
+    test: 'test/redis/subscriptions.sim.test.ts',
     file: `${EVENTS}/read-tracker.js`,
     find: 'feed.reportAt(expiresAtMs, key);',
     replace: ';',

@@ -112,7 +112,7 @@ const PLANTED: readonly Mutant[] = [
   {
     name: 'frames-end-in-any-order',
     why: 'A connection gets the replies of a frame for the transactions of the one before it.',
-    workload: 'shared-connections',
+    test: 'test/redis/frame-lane.sim.test.ts',
     file: 'dist/src/redis/endpoint/frame-lane.js',
     find: 'this.#ordered.push(frame);',
     replace: ';',

@@ -60,7 +60,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'purge-passes-a-round-in-flight',
     why: 'The purge watermark rises above the versions of operations that are still in flight.',
-    workload: 'short-lived',
+    test: 'test/replicas/purger.races.sim.test.ts',
     file: REPLICA,
     find: 'limit: Math.min(limit, oldest),',
     replace: 'limit,',

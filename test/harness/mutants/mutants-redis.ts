@@ -17,7 +17,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
   {
     name: 'late-answer-is-a-fast-clock',
     why: "A peer's clock reading is dated to the request, however late the answer arrives.",
-    workload: 'redis-cuts',
+    test: 'test/cluster/peer-link.test.ts',
     file: 'dist/src/cluster/links/peer-link.js',
     find: 'requestedMs: asked.atMs, heardMs,',
     replace: 'requestedMs: asked.atMs, heardMs: asked.atMs,',

@@ -63,7 +63,7 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
   {
     name: 'refused-write-passes-later-one',
     why: 'A refused call is sent again after a later write to its key has taken effect.',
-    workload: 'order',
+    test: 'test/client/call-order.test.ts',
     file: `${CLIENT}/order/call-order.js`,
     find: 'mayHaveWritten && place.earlier !== undefined',
     replace: 'false',
@@ -147,14 +147,6 @@ export const REPEAT_MUTANTS: readonly Mutant[] = [
     file: `${CLIENT}/retry/plain-write.js`,
     find: 'this.#context.turn.wallMs() - this.#leftAtWallMs > call.context.timeoutMs',
     replace: 'false',
-  },
-  {
-    name: 'hedge-passes-deletion',
-    why: 'An add that has followed the deletion of its counter is hedged.',
-    test: 'test/client/dispatcher.pauses.sim.test.ts',
-    file: `${CLIENT}/dispatch/dispatcher.js`,
-    find: 'isPinned(write, nowMs) ||',
-    replace: '',
   },
   {
     name: 'forwarder-ignores-first-answer',

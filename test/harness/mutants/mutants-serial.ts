@@ -181,7 +181,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'streamed-state-is-a-vote',
     why: 'A joining replica counts transferred state as its own vote, even below its promise.',
-    workload: 'serial-moves',
+    test: 'test/model/acceptor-rules.test.ts',
     file: RULES,
     find: 'isVote: false, promised: isHigher',
     replace: 'isVote: (isIncomingNewer ? incoming : state).accepted.counter !== 0, promised: isHigher',

@@ -60,7 +60,7 @@ export const WORST_DAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'yielded-proposal-runs-again',
     why: 'A proposer hands on an operation that its rival has adopted already.',
-    workload: 'redis-cuts-fixed',
+    test: 'test/serial/yielding.sim.test.ts',
     file: 'dist/src/serial/yielding.js',
     find: 'const adopted = having(Resolution.applied);',
     replace: 'const adopted = undefined;',
