@@ -92,7 +92,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'probation-never-grows',
     why: 'A node that fails again and again gets its databases back each time.',
-    workload: 'spreading',
+    test: 'test/serial/spreading/spreader.sim.test.ts',
     file: 'dist/src/cluster/health/flap-damping.js',
     find: '2 * this.#holdDownMs',
     replace: 'this.#holdDownMs',
