@@ -84,7 +84,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: 'successor-yields-back',
     why: 'A node that takes a key yields to the old holder, which yields to it.',
-    workload: 'slow-holders',
+    test: 'test/serial/yielding.sim.test.ts',
     file: 'dist/src/serial/round-driver.js',
     find: 'if (this.#attempts > 1)',
     replace: 'if (true)',
