@@ -44,7 +44,7 @@ export const PROMOTION_MUTANTS: readonly Mutant[] = [
   {
     name: 'old-side-is-served',
     why: 'The survivors take the writes that the old side forwards.',
-    workload: 'promotions',
+    test: 'test/cluster/fence.sim.test.ts',
     file: 'dist/src/server/peer-requests.js',
     find: '!OLD_SIDE_OPCODES.has(opcode)',
     replace: 'false',

@@ -25,7 +25,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-shows-expired-values',
     why: 'A value on which the replicas agree is shown after its expiry.',
-    workload: 'ordered',
+    test: 'test/keys/ranges/ranges.sim.test.ts',
     file: MERGE,
     find: '!entry.hasValue || (expiresAtMs !== 0 && expiresAtMs <= wallMs)',
     replace: '!entry.hasValue',
@@ -40,7 +40,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-skips-folder-of-dead-name',
     why: 'A folder is left out because its first name proves dead, although a replica has skipped the others.',
-    workload: 'ordered-fixed-outside',
+    test: 'test/keys/ranges/ranges.sim.test.ts',
     file: 'dist/src/keys/ranges/range-page.js',
     find: 'else if (row.hasSkipped)',
     replace: 'else if (false)',
@@ -56,7 +56,7 @@ export const RANGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'range-from-an-unfinished-tree',
     why: 'A replica lists from a tree that is still being filled.',
-    workload: 'ordered-fixed-outside',
+    test: 'test/keys/ranges/ranges.sim.test.ts',
     file: REPLICA,
     find: 'tree?.isComplete !== true',
     replace: 'tree === undefined',

@@ -2,7 +2,7 @@ import type { Client, RangeOptions } from '@memdb/client';
 import { cursorOfWholeNames } from '@memdb/client/tools';
 import test from 'ava';
 import type { Ranges } from '../../../src/keys/ranges/ranges.js';
-import { clientOn, failureOf, pass, withClient } from '../../client/support/client-stage.js';
+import { clientAt, clientOn, failureOf, pass, withClient } from '../../client/support/client-stage.js';
 import type { SimCluster } from '../../harness/simulator/world/sim-cluster.js';
 
 const named = (prefix: string, count: number): string[] =>
@@ -243,4 +243,21 @@ test('few pages with long bounds may wait at a node', (t) =>
     const pages = Array.from({ length: 900 }, () => db.range({ prefix: long, timeoutMs: 60_000 }).nextPage());
     await Promise.all(pages);
     t.true(db.stats.retries > 0);
+  }));
+
+test('a folder is listed although a stale replica stops at its first name, which is deleted', (t) =>
+  withClient({ partitions: 1 }, async (_db, cluster) => {
+    const db = await clientAt(cluster, 'n1');
+    for (const key of ['files/old/a', 'files/old/b']) await db.set(key, 'v', { consistency: 'all' });
+    const options = { prefix: 'files/', delimiter: '/' };
+    await keysOf(db, options);
+    await pass(cluster, 100);
+    for (const name of cluster.names) {
+      const { antiEntropy, streams } = cluster.node(name).replication ?? t.fail();
+      antiEntropy.stop();
+      Object.assign(streams[cluster.node('n3').number] ?? {}, { flush: () => {} });
+    }
+    await db.delete('files/old/a');
+    cluster.crash('n2');
+    t.deepEqual(await keysOf(db, options), ['files/old/']);
   }));
