@@ -204,15 +204,17 @@ test('a read that has left a slow node for a frozen one leaves that too', async 
   t.is(await fake.settle(db.get('a')), '1');
 });
 
-for (const [readMs, timeoutMs] of [
+for (const [readMs, timeoutMs, silentAfterMs] of [
   [300, 1000],
+  // No ping shows in time that the nodes are alive.
+  [400, 1000, 5000],
   [490, 1000],
   [700, 30_000],
   [4000, 8000],
 ]) {
   test(`a read that takes ${readMs} ms at every node succeeds within ${timeoutMs} ms`, async (t) => {
     const fake = new FakeWorld();
-    const db = await fake.connect();
+    const db = await fake.connect({ silentAfterMs });
     await fake.settle(db.set('a', '1'));
     for (const server of fake.cluster.servers)
       server.script = (request) => {
