@@ -8,7 +8,7 @@ import type { SimPorts } from '../../world/sim-world.js';
 import type { Program } from './program.js';
 
 export const RECIPES_APPLICATION = { name: 'shop2', memory: 65_536, databases: 1 };
-const [FILLERS, FILLER] = [24, 'f'.repeat(4000)];
+const [FILLERS, FILLER_BYTES] = [24, 4000];
 const MAX = 3n;
 const [WINDOW_MS, BEHIND_MS] = [400, 150];
 const LOGIN_TTLS_MS = [2000, 60_000];
@@ -49,6 +49,7 @@ export class Recipes {
   /** The events that are acknowledged, and whose deletion has not begun. */
   readonly #events: Set<string> = new Set();
   #eventsBegun = 0;
+  #fillsBegun = 0;
   readonly #visitors: CounterLife[] = [];
 
   /** `program` only counts and notes the calls of `db`. */
@@ -87,7 +88,9 @@ export class Recipes {
 
   /** Keeps the application full, and now and then makes room for new counters. Returns whether it was refused. */
   async #fill(filler: number, isWrite: boolean): Promise<boolean> {
-    const call = isWrite ? this.db.set(`k${filler}`, FILLER) : this.db.delete(`k${filler}`);
+    // A value that two calls write would pass for one write that has taken effect twice.
+    const value = `filler ${++this.#fillsBegun} `.padEnd(FILLER_BYTES, 'f');
+    const call = isWrite ? this.db.set(`k${filler}`, value) : this.db.delete(`k${filler}`);
     const error = await call.catch((thrown: MemDbError) => thrown);
     this.isFull = isWrite && error?.code === 'memory-full';
     return this.isFull;
