@@ -163,4 +163,12 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     find: 'if (jobs + receipts > 0)',
     replace: 'if (false)',
   },
+  {
+    name: 'restarted-proposer-yields-its-upkeep',
+    why: 'A proposer that has restarted and is not steady leaves expired keys to replicas that leave them to it.',
+    test: 'test/serial/collections/collection-maintenance.sim.test.ts',
+    file: 'dist/src/serial/proposer-directory.js',
+    find: 'isOutdated && target !== undefined',
+    replace: 'isOutdated',
+  },
 ];

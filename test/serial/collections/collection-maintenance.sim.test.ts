@@ -1,5 +1,6 @@
 import test from 'ava';
 import type { Store } from '../../../src/storage/store.js';
+import { pass, proposerOf, withClient } from '../../client/support/client-stage.js';
 import { RedisStage } from '../../harness/simulator/world/redis-stage.js';
 import type { Words } from '../../redis/support/raw-redis.js';
 
@@ -35,3 +36,26 @@ test('a busy hash logs a page and a root for each write, and gets its checkpoint
   stage.cluster.crash('n1');
   t.deepEqual(await stage.call('n2', ['HGET', 'hash', 'field:3663'], ['HLEN', 'hash']), ['$3\r\nnew\r\n', ':4000\r\n']);
 });
+
+test('the expired keys of an idle space are removed by a proposer that has restarted, and has had a bad link', (t) =>
+  withClient({}, async (db, cluster) => {
+    const { world } = cluster;
+    await db.space('acme').set('brief', 'v', { ttlMs: 8000 });
+    const expiresMs = world.nowMs + 8000;
+    const proposer = await proposerOf(db, cluster, 'acme');
+    const others = cluster.names.filter((name) => name !== proposer);
+    await pass(cluster, 100);
+    cluster.crash(proposer);
+    cluster.start([proposer]);
+    await pass(cluster, 2000);
+    for (const other of others) world.cut(proposer, other);
+    await pass(cluster, 4000);
+    world.heal();
+    const { census } = cluster.node(others[0]).store as Store;
+    const expiring = () => [...census.expiringCollections.due(Number.MAX_SAFE_INTEGER, 10)];
+    t.deepEqual(expiring(), ['acme']);
+
+    await pass(cluster, expiresMs + 2000 - world.nowMs);
+
+    t.deepEqual(expiring(), []);
+  }));
