@@ -17,6 +17,7 @@ import {
   beginReconfiguration,
   type ReconfigurationRequest,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
+import { finishedStepsOf } from '../../src/cluster/reconfiguration/steps.js';
 import { scattered } from '../harness/support/old-placements.js';
 import { seededRandom } from '../harness/support/seed.js';
 import { testUuid } from '../harness/support/test-keys.js';
@@ -151,4 +152,14 @@ test('an older cluster stays scattered until a rebalance, which can be aborted a
   for (const done of [after(upgraded, REBALANCE), after(halted, REBALANCE)])
     t.deepEqual([placementOf(done), mostPeers(done), preview(done, REBALANCE).copies], ['copysets', 2, 0]);
   t.is(Math.max(...preview(upgraded, REBALANCE).nodes.map(({ partitionsPeak = 0 }) => partitionsPeak)), 72);
+});
+
+test('the steps of a join among unequal servers do not undo each other', (t) => {
+  const records = [4, 1, 2, 1, 1, 1, 1].map((weight, server) => ({ ...record(server), weight }));
+  const settings = { partitions: 256, replicationFactor: 3, hasOneOrder: true };
+  const first = composeFirstEpoch(new Uint8Array(16), records, settings, 5);
+  let steps = 0;
+  let next = beginReconfiguration(first, [{ kind: 'join', record: record(7) }]);
+  for (; next.pending !== undefined; next = advanceReconfiguration(next)) steps = finishedStepsOf(next) ?? steps;
+  t.true(steps <= 8, `${steps} steps`);
 });

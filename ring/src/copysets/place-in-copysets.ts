@@ -19,6 +19,8 @@ export interface CopysetInput extends PlacementInput {
    * of each label. The default is the partition's previous owners.
    */
   readonly labels?: readonly string[];
+  /** Whether to try further copysets for a table that copies less, although the first one is cheap enough. */
+  readonly isThorough?: boolean;
 }
 
 /**
@@ -58,8 +60,9 @@ export function placeInCopysets(input: CopysetInput): Placement {
   );
   const meanShare = (problem.partitions * problem.replicas) / problem.nodes.length;
   const attempts = Math.min(ATTEMPTS_MAX, NODES_IN_ALL_ATTEMPTS_MAX / problem.nodes.length);
+  const enough = input.isThorough === true ? necessary : CHEAP_ENOUGH * Math.max(necessary, meanShare);
   let cheapest = attempt(0);
-  for (let number = 1; number < attempts && cheapest.copies > CHEAP_ENOUGH * Math.max(necessary, meanShare); number++) {
+  for (let number = 1; number < attempts && cheapest.copies > enough; number++) {
     const other = attempt(number);
     if (other.copies < cheapest.copies) cheapest = other;
   }

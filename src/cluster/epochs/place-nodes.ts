@@ -20,6 +20,8 @@ export interface PreviousPlacement {
   readonly replaced: ReadonlyMap<number, string | undefined>;
   /** Whether the applications are to be evened out although no server changes. */
   readonly isRebalance?: boolean;
+  /** Whether to spend more time on a table that copies less. */
+  readonly isThorough?: boolean;
 }
 
 /**
@@ -76,6 +78,7 @@ export function placeNodesInCopysets(
       partitions,
       replicas: replicationFactor,
       labels: holders.map((row) => row.toSorted((a, b) => a - b).join()),
+      isThorough: before?.isThorough === true,
       ...(before && { previous: previousPlacementByServer(before, servers) }),
     });
   const processes = servers.map((server) => server.map(({ number }) => number));

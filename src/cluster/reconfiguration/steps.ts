@@ -8,10 +8,18 @@ const HEADROOM: number = 1 / 8;
 /** After this many steps the rest moves at once. Each step computes its goal anew, so nothing else proves an end. */
 const STEPS_MAX = 32;
 
+/** The goals of so many steps are computed quickly. */
+const QUICK_STEPS = 2;
+
 /** The finished steps of the pending reconfiguration; undefined if no further step follows the pending one. */
 export function finishedStepsOf({ settings }: WireTopology): number | undefined {
   const setting = settings.find(({ name }) => name === STEPS_SETTING);
   return setting === undefined ? undefined : Number(setting.value);
+}
+
+/** Goals that are only cheap enough may take turns, and each step would undo the last. The cheapest goal continues it. */
+export function needsThoroughGoal(topology: WireTopology): boolean {
+  return (finishedStepsOf(topology) ?? 0) >= QUICK_STEPS;
 }
 
 /**

@@ -201,4 +201,12 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'goals-take-turns',
+    why: 'Each step of a reconfiguration undoes the last, since its goal is only cheap enough.',
+    test: 'test/cluster/place-nodes.copysets.long.test.ts',
+    file: 'dist/src/cluster/reconfiguration/steps.js',
+    find: '>= QUICK_STEPS',
+    replace: '>= Infinity',
+  },
 ];
