@@ -1,4 +1,4 @@
-import type { WireTopology } from '@memdb/protocol';
+import type { WireStamp, WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { planPartitionCopies } from '../../../../src/cluster/rebalance/transfer-plan.js';
 import type { SimCluster } from '../world/sim-cluster.js';
@@ -294,9 +294,10 @@ export class CustodyWatch {
     this.#leaving.delete(place);
     if (leaving === undefined || topology.epoch !== this.#cluster.topology?.epoch) return;
     const { name, partition, versions } = leaving;
-    for (const [key, { stamp, expires }] of versions) {
-      const replicas = replicasOf(this.#world, this.#cluster, key, topology);
-      const lacking = replicas.find((version) => !this.#holds(key, version, { stamp, isAbsent: expires }));
+    for (const [key, { stamp, expires, accepted }] of versions) {
+      const lacking = replicasOf(this.#world, this.#cluster, key, topology).find(
+        (version) => !supersedes(version, accepted) && !this.#holds(key, version, { stamp, isAbsent: expires }),
+      );
       if (lacking === undefined) continue;
       const what = `${name} has dropped partition ${partition} with @${stampText(stamp)}, which an owner lacks`;
       this.#broken.add(`${what}: ${textOf(lacking)}`, key);
@@ -332,6 +333,12 @@ export class CustodyWatch {
     const { topology } = this.#cluster;
     return topology === undefined ? undefined : hashedKey(key, topology);
   }
+}
+
+/** Serial states are ordered by their ballots. A proposal that was never decided may have a later stamp than the state that replaces it. */
+function supersedes(version: ReplicaVersion, ballot: WireStamp | undefined): boolean {
+  if (version === 'down' || version.accepted === undefined || ballot === undefined) return false;
+  return ballot.counter !== 0 && orderOf(version.accepted, ballot) > 0;
 }
 
 /** Whether a node owns a partition, or will after the pending change. */

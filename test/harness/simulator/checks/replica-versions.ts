@@ -1,3 +1,4 @@
+import type { WireStamp } from '@memdb/protocol';
 import { viewOf, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { decrypt } from '../../../../src/model/file-cipher.js';
@@ -27,6 +28,8 @@ export interface HeldVersion {
   readonly durable: boolean;
   /** The record is a Paxos state, which each promise and round rewrites with the same stamp. */
   readonly isSerial: boolean;
+  /** The ballot of a serial state. */
+  readonly accepted?: WireStamp | undefined;
   /** The value as text; undefined for a tombstone or an absent key. */
   text(): string | undefined;
 }
@@ -82,6 +85,8 @@ export function versionAt(
     expiresAtMs,
     durable,
     isSerial: found.serial,
+    accepted:
+      isThere && found.serial ? { counter: found.head.acceptedCounter, node: found.head.acceptedNode } : undefined,
     text,
   };
 }
