@@ -1,5 +1,4 @@
-import type { WireStamp } from '@memdb/protocol';
-import { viewOf, type WireTopology } from '@memdb/protocol';
+import { viewOf, type WireStamp, type WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { decrypt } from '../../../../src/model/file-cipher.js';
 import { lengthOf, RecordKind, recordKindLength } from '../../../../src/model/record.js';
