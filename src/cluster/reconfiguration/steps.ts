@@ -17,7 +17,7 @@ export function finishedStepsOf({ settings }: WireTopology): number | undefined 
   return setting === undefined ? undefined : Number(setting.value);
 }
 
-/** Goals that are only cheap enough may take turns, and each step would undo the last. The cheapest goal continues it. */
+/** Goals that are only cheap enough may take turns, and each step would undo the last. The cheapest goal usually continues it. */
 export function needsThoroughGoal(topology: WireTopology): boolean {
   return (finishedStepsOf(topology) ?? 0) >= QUICK_STEPS;
 }
